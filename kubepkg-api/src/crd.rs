@@ -14,11 +14,11 @@ use kube::core::ObjectMeta;
 use schemars::JsonSchema;
 use serde_json::{Value, json};
 
-use crate::extended::{Package, PackageSet, Repository};
 use crate::group::{ApiGroup, DEPRECATED_VERSIONS, VERSION};
 use crate::kind::Kind;
 use crate::schema::{Rule, normalise, rules, structural};
-use crate::{Cluster, PackageRevision, PackageSource, package, revision};
+use crate::v1::{Cluster, Package, PackageRevision, PackageSet, PackageSource, Repository};
+use crate::{package, revision};
 
 /// The category of all kinds.
 pub const CATEGORY: &str = "kubepkg";

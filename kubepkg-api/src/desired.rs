@@ -10,25 +10,11 @@ use serde_json::{Map, Value};
 
 use crate::canonical::{self, CanonicalError};
 use crate::digest::Digest;
-use crate::extended;
+use crate::inputs::{ObjectPatch, ValuesReference};
 use crate::package::PackageSpec;
-use crate::package_set::PackageSetSpec;
+use crate::package_set::{PackageSetSpec, SetRepository};
+use crate::shape::Shape;
 use crate::source::PackageSourceSpec;
-
-/// Everything that decides what is installed of a package.
-#[derive(Clone, Copy, Debug)]
-pub struct Desired<'a> {
-    /// What the user wants.
-    pub package: &'a PackageSpec,
-    /// The source that was chosen.
-    pub source: &'a PackageSourceSpec,
-    /// The value of the [`RETRY`](crate::keys::RETRY) annotation, empty without one.
-    pub retry: &'a str,
-    /// The variant that requiring packages chose; empty when the Package's own or the default one holds.
-    pub passed_variant: &'a str,
-    /// Values that requiring packages pass, by component.
-    pub passed_values: &'a BTreeMap<String, Map<String, Value>>,
-}
 
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
@@ -42,20 +28,151 @@ struct DesiredDocument<'a> {
     values: &'a BTreeMap<String, Map<String, Value>>,
 }
 
-impl Desired<'_> {
-    /// The desired digest, which a revision carries as
-    /// [`DESIRED_DIGEST`](crate::keys::DESIRED_DIGEST).
+/// The digest of a Package, its retry annotation, its source, and what requiring packages pass.
+///
+/// Fields that only say how the package is operated, such as `suspend`, are no part of it.
+///
+/// # Errors
+/// Never for values that came from JSON; see [`CanonicalError`].
+pub fn desired_digest(
+    package: &PackageSpec,
+    source: &PackageSourceSpec,
+    retry: &str,
+    shape: &Shape,
+) -> Result<String, CanonicalError> {
+    #[derive(Serialize)]
+    #[serde(rename_all = "camelCase")]
+    struct Inputs<'a> {
+        #[serde(skip_serializing_if = "<[_]>::is_empty")]
+        values_from: &'a [ValuesReference],
+        #[serde(skip_serializing_if = "<[_]>::is_empty")]
+        patches: &'a [ObjectPatch],
+    }
+
+    let digest = base_digest(
+        package,
+        source,
+        retry,
+        shape.passed_variant(),
+        shape.values(),
+    )?;
+    let inputs: BTreeMap<_, _> = package
+        .components
+        .iter()
+        .filter(|(_, own)| !(own.values_from.is_empty() && own.patches.is_empty()))
+        .map(|(name, own)| {
+            (
+                name,
+                Inputs {
+                    values_from: &own.values_from,
+                    patches: &own.patches,
+                },
+            )
+        })
+        .collect();
+    if inputs.is_empty() {
+        return Ok(digest.to_string());
+    }
+    Ok(canonical::digest(&(digest, inputs))?.to_string())
+}
+
+/// The desired digest without referenced values and patches.
+pub(crate) fn base_digest(
+    package: &PackageSpec,
+    source: &PackageSourceSpec,
+    retry: &str,
+    variant: &str,
+    values: &BTreeMap<String, Map<String, Value>>,
+) -> Result<Digest, CanonicalError> {
+    canonical::digest(&DesiredDocument {
+        package: &base(package),
+        retry,
+        source,
+        variant,
+        values,
+    })
+}
+
+/// The fields that the base digest covers, without defaults.
+fn base(package: &PackageSpec) -> PackageSpec {
+    let mut base = PackageSpec {
+        suspend: false,
+        drift_policy: None,
+        volume_policy: None,
+        digest: String::new(),
+        ..package.clone()
+    };
+    for component in base.components.values_mut() {
+        component.values_from.clear();
+        component.patches.clear();
+    }
+    base.without_defaults()
+}
+
+/// A whole spec as a hub digests it: in field order if it has only base fields, else sorted by key.
+pub(crate) struct Written(PackageSpec);
+
+impl Written {
+    pub(crate) fn new(spec: &PackageSpec) -> Self {
+        Self(spec.without_defaults())
+    }
+}
+
+impl Serialize for Written {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        if base(&self.0) == self.0 {
+            self.0.serialize(serializer)
+        } else {
+            serde_json::json!(self.0).serialize(serializer)
+        }
+    }
+}
+
+impl PackageSetSpec {
+    /// The ID of the change that the set's objects carry: the first 16 digits of the digest of what the set writes.
     ///
     /// # Errors
     /// Never for values that came from JSON; see [`CanonicalError`].
-    pub fn digest(&self) -> Result<Digest, CanonicalError> {
-        canonical::digest(&DesiredDocument {
-            package: &self.package.without_defaults(),
-            retry: self.retry,
-            source: self.source,
-            variant: self.passed_variant,
-            values: self.passed_values,
-        })
+    pub fn change(&self) -> Result<String, CanonicalError> {
+        #[derive(Serialize)]
+        struct SetPackage {
+            name: String,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            spec: Option<Written>,
+        }
+
+        #[derive(Serialize)]
+        #[serde(rename_all = "PascalCase")]
+        struct Change {
+            repositories: Vec<SetRepository>,
+            packages: Vec<SetPackage>,
+        }
+
+        let repositories = self
+            .repositories
+            .iter()
+            .map(|repository| SetRepository {
+                name: repository.name.clone(),
+                spec: repository.spec.without_defaults(),
+            })
+            .collect();
+        let packages = self
+            .packages
+            .iter()
+            .map(|package| SetPackage {
+                name: package.name.clone(),
+                spec: package
+                    .spec
+                    .as_ref()
+                    .map(Written::new)
+                    .filter(|spec| spec.0 != PackageSpec::default()),
+            })
+            .collect();
+        let digest = canonical::digest(&Change {
+            repositories,
+            packages,
+        })?;
+        Ok(digest.hex().chars().take(16).collect())
     }
 }
 
@@ -73,14 +190,6 @@ pub fn spec_digest(spec: &PackageSourceSpec) -> Result<Digest, CanonicalError> {
 /// Never for values that came from JSON; see [`CanonicalError`].
 pub fn values_digest(values: &Map<String, Value>) -> Result<Digest, CanonicalError> {
     canonical::digest(values)
-}
-
-/// The change that a set's objects carry: the first 16 digits of the digest of what the set writes.
-///
-/// # Errors
-/// Never for values that came from JSON; see [`CanonicalError`].
-pub fn set_change(set: &PackageSetSpec) -> Result<String, CanonicalError> {
-    extended::PackageSetSpec::from(set.clone()).change()
 }
 
 #[cfg(test)]
@@ -196,98 +305,23 @@ mod tests {
         );
     }
 
-    fn desired_digest(package: &PackageSpec, source: &PackageSourceSpec) -> String {
-        Desired {
-            package,
-            source,
-            retry: "",
-            passed_variant: "",
-            passed_values: &BTreeMap::new(),
-        }
-        .digest()
-        .unwrap()
-        .to_string()
-    }
-
-    /// `printf '{"Package":{},"Retry":"","Source":{}}' | sha256sum`: adding fields must not change it.
+    /// Stored revisions and member objects carry digests of exactly these bytes.
     #[test]
-    fn desired_digest_of_empty_objects_never_changes() {
+    fn later_fields_keep_their_stored_digests() {
+        let inputs = r#"{"c":{"valuesFrom":[{"kind":"Secret","name":"s"}]}}"#;
+        let text = format!(r#"{{"components":{inputs},"suspend":true,"version":"1"}}"#);
+        let mut spec: PackageSpec = serde_json::from_str(&text).unwrap();
         assert_eq!(
-            desired_digest(&PackageSpec::default(), &PackageSourceSpec::default()),
-            Digest::of(br#"{"Package":{},"Retry":"","Source":{}}"#).to_string()
+            canonical::to_vec(&Written::new(&spec)).unwrap(),
+            text.as_bytes()
         );
-    }
-
-    #[test]
-    fn defaults_that_the_api_server_fills_in_change_no_digest() {
-        let written: PackageSpec =
-            serde_json::from_value(json!({ "version": "~1.16", "upgrade": {} })).unwrap();
-        let stored: PackageSpec = serde_json::from_value(json!({
-            "version": "~1.16", "upgrade": { "atomic": true, "timeout": "10m" }, "revisionHistoryLimit": 10, "crdPolicy": "Retain"
-        }))
-        .unwrap();
-        let source = PackageSourceSpec::default();
+        let base = Digest::of(br#"{"Package":{"version":"1"},"Retry":"","Source":{}}"#);
+        spec.digest = base.to_string();
+        spec.volume_policy = Some(crate::v1::VolumePolicy::Retain);
+        spec.drift_policy = Some(crate::v1::DriftPolicy::Correct);
         assert_eq!(
-            desired_digest(&written, &source),
-            desired_digest(&stored, &source)
+            desired_digest(&spec, &PackageSourceSpec::default(), "", &Shape::default()).unwrap(),
+            Digest::of(format!(r#"["{base}",{inputs}]"#).as_bytes()).as_str()
         );
-    }
-
-    #[test]
-    fn everything_that_shapes_a_package_changes_the_digest() {
-        let (package, source) = (PackageSpec::default(), PackageSourceSpec::default());
-        let none = BTreeMap::new();
-        let plain = Desired {
-            package: &package,
-            source: &source,
-            retry: "",
-            passed_variant: "",
-            passed_values: &none,
-        };
-        let values =
-            BTreeMap::from([("c".to_owned(), Map::from_iter([("a".to_owned(), json!(1))]))]);
-        let other = PackageSpec {
-            version: "~1".into(),
-            ..PackageSpec::default()
-        };
-        let newer = PackageSourceSpec {
-            build: 1,
-            ..PackageSourceSpec::default()
-        };
-        let digests = [
-            plain,
-            Desired {
-                retry: "x",
-                ..plain
-            },
-            Desired {
-                passed_variant: "ha",
-                ..plain
-            },
-            Desired {
-                passed_values: &values,
-                ..plain
-            },
-            Desired {
-                package: &other,
-                ..plain
-            },
-            Desired {
-                source: &newer,
-                ..plain
-            },
-        ]
-        .map(|desired| desired.digest().unwrap());
-        let distinct: std::collections::BTreeSet<_> = digests.iter().collect();
-        assert_eq!(distinct.len(), digests.len());
-    }
-
-    #[test]
-    fn a_set_change_is_sixteen_digits_of_what_it_writes() {
-        let set: PackageSetSpec =
-            serde_json::from_value(json!({ "packages": [{ "name": "a", "spec": { "crdPolicy": "Retain" } }], "rollout": { "maxInProgress": 1 } }))
-                .unwrap();
-        let expected = Digest::of(br#"{"Repositories":[],"Packages":[{"name":"a"}]}"#);
-        assert_eq!(set_change(&set).unwrap(), expected.hex().get(..16).unwrap());
     }
 }

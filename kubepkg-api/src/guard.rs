@@ -17,7 +17,8 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::{ApiGroup, Package};
+    use crate::ApiGroup;
+    use crate::v1::Package;
 
     #[test]
     fn a_malformed_package_keeps_its_metadata_and_says_what_is_wrong() {

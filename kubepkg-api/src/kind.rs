@@ -5,6 +5,7 @@
 
 use kube::Resource;
 use kube::core::ClusterResourceScope;
+use serde::{Deserialize, Serialize};
 
 use crate::group::ApiGroup;
 
@@ -32,6 +33,27 @@ pub trait Kind: Resource<DynamicType = ApiGroup, Scope = ClusterResourceScope> +
     }
 }
 
+/// The JSON form of an object.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Envelope<M, B> {
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub api_version: String,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub kind: String,
+    #[serde(default)]
+    pub metadata: M,
+    #[serde(flatten)]
+    pub body: B,
+}
+
+#[derive(Serialize)]
+pub(crate) struct Body<Spec, Status> {
+    pub spec: Spec,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub status: Option<Status>,
+}
+
 macro_rules! kind {
     (
         $(#[$doc:meta])*
@@ -39,26 +61,64 @@ macro_rules! kind {
         $(#[$spec_attr:meta])* spec: $spec:ty, status: $status:ty }
     ) => {
         $(#[$doc])*
-        #[derive(Clone, Debug, PartialEq, ::serde::Serialize, ::serde::Deserialize)]
-        #[serde(rename_all = "camelCase")]
+        #[derive(Clone, Debug, PartialEq)]
+        #[non_exhaustive]
         pub struct $name {
             /// `<group>/v1`; filled by [`Kind::new`](crate::Kind::new) and by the API server.
-            #[serde(default, skip_serializing_if = "String::is_empty")]
             pub api_version: String,
             /// The kind; filled by [`Kind::new`](crate::Kind::new) and by the API server.
-            #[serde(default, skip_serializing_if = "String::is_empty")]
             pub kind: String,
             /// Ordinary object metadata.
-            #[serde(default)]
             pub metadata: ::kube::core::ObjectMeta,
             /// What users write.
-            $(#[$spec_attr])*
             pub spec: $spec,
             /// What the operator writes; absent until it did.
-            #[serde(default, skip_serializing_if = "Option::is_none")]
             pub status: Option<$status>,
+            pub(crate) unknown: $crate::unknown::Unknown,
         }
 
+        $crate::kind::resource!($name, $plural, $singular, [$($short),*], $spec, $status, unknown);
+
+        impl $name {
+            /// Paths of the fields that were read and that this version does not know. They are written back unchanged.
+            pub fn unknown_fields(&self) -> Vec<String> {
+                self.unknown.paths()
+            }
+        }
+
+        impl ::serde::Serialize for $name {
+            fn serialize<S: ::serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                let known = $crate::kind::Envelope {
+                    api_version: self.api_version.clone(),
+                    kind: self.kind.clone(),
+                    metadata: &self.metadata,
+                    body: $crate::kind::Body { spec: &self.spec, status: self.status.as_ref() },
+                };
+                self.unknown.write(&known, serializer)
+            }
+        }
+
+        impl<'de> ::serde::Deserialize<'de> for $name {
+            fn deserialize<D: ::serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                #[derive(::serde::Serialize, ::serde::Deserialize)]
+                struct Body {
+                    $(#[$spec_attr])*
+                    spec: $spec,
+                    status: Option<$status>,
+                }
+
+                let $crate::kind::Envelope { api_version, kind, metadata, body } =
+                    ::serde::Deserialize::deserialize(deserializer)?;
+                let (Body { spec, status }, unknown) =
+                    $crate::unknown::Unknown::read(&body).map_err(::serde::de::Error::custom)?;
+                Ok(Self { api_version, kind, metadata, spec, status, unknown })
+            }
+        }
+    };
+}
+
+macro_rules! resource {
+    ($name:ident, $plural:literal, $singular:literal, [$($short:literal),*], $spec:ty, $status:ty $(, $private:ident)?) => {
         impl $crate::kind::Kind for $name {
             type Spec = $spec;
             type Status = $status;
@@ -75,6 +135,7 @@ macro_rules! kind {
                     metadata: ::kube::core::ObjectMeta { name: Some(name.to_owned()), ..Default::default() },
                     spec,
                     status: None,
+                    $($private: Default::default(),)?
                 }
             }
         }
@@ -134,12 +195,12 @@ macro_rules! kind {
     };
 }
 
-pub(crate) use kind;
+pub(crate) use {kind, resource};
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Cluster, Package, PackageRevision, PackageSet, PackageSource, Repository};
+    use crate::v1::{Cluster, Package, PackageRevision, PackageSet, PackageSource, Repository};
 
     #[test]
     fn the_group_is_a_value() {
@@ -156,7 +217,7 @@ mod tests {
             Repository::crd_name(&group),
             "repositories.packages.example.org"
         );
-        let package = Package::new(&group, "a", crate::PackageSpec::default());
+        let package = Package::new(&group, "a", crate::v1::PackageSpec::default());
         assert_eq!(
             package.object_ref(&group).api_version.as_deref(),
             Some("packages.example.org/v1")

@@ -4,6 +4,7 @@
 mod capability;
 mod chain;
 mod cluster;
+mod compat;
 mod component;
 mod desired;
 mod digest;
@@ -11,6 +12,7 @@ pub mod draft;
 mod duration;
 mod group;
 mod guard;
+mod inputs;
 mod kind;
 mod location;
 mod name;
@@ -24,29 +26,29 @@ mod revision;
 mod schema;
 mod serial;
 mod source;
+mod unknown;
 mod validate;
 
 pub mod canonical;
 pub mod condition;
 pub mod conflict;
 pub mod crd;
-pub mod extended;
 pub mod hub;
 pub mod keys;
 pub mod reason;
-pub mod settings;
 pub mod shape;
+pub mod v1;
 
 pub use capability::{Capability, GroupVersion, InvalidCapability};
 pub use chain::chain;
-pub use cluster::{Cluster, ClusterSpec, ClusterStatus, DEFAULT_KUBECONFIG_KEY, SecretKeyRef};
+pub use cluster::{ClusterSpec, ClusterStatus, DEFAULT_KUBECONFIG_KEY, SecretKeyRef};
 pub use component::{
     ChartRef, Component, HealthCheckExpr, Install, InstallPhase, ONE_CHART_RULE, ReadyWhen,
     TREE_ONLY_RULE, UpgradeCrds, WaitStrategy,
 };
 pub use kubepkg_resolve::{Constraint, UNVERSIONED, Version};
 
-pub use desired::{Desired, set_change, spec_digest, values_digest};
+pub use desired::{spec_digest, values_digest};
 pub use digest::{Digest, InvalidDigest};
 pub use duration::{GoDuration, InvalidDuration, POSITIVE_DURATION_RULE};
 pub use group::{ApiGroup, DEFAULT_GROUP, DEPRECATED_VERSIONS, InvalidGroup, VERSION};
@@ -55,32 +57,33 @@ pub use kind::Kind;
 pub use location::{ChartRepository, InvalidLocation, OciUrl};
 pub use name::{InvalidName, PackageName};
 pub use package::{
-    ComponentOverride, CrdPolicy, DEFAULT_REVISION_HISTORY_LIMIT, DEFAULT_UPGRADE_TIMEOUT,
-    DependencyStatus, HistoryEntry, NAME_LENGTH_RULE, Package, PackageSpec, PackageStatus, Retry,
-    STATUS_HISTORY_LIMIT, Upgrade,
+    CrdPolicy, DEFAULT_REVISION_HISTORY_LIMIT, DEFAULT_UPGRADE_TIMEOUT, DependencyStatus,
+    HistoryEntry, NAME_LENGTH_RULE, Retry, STATUS_HISTORY_LIMIT, Upgrade,
 };
-pub use package_set::{
-    PackageSet, PackageSetSpec, PackageSetStatus, Rollout, SetCluster, SetPackage, SetRepository,
-};
+pub use package_set::{Rollout, SetCluster};
 pub use profile::OperatorProfile;
 pub use reason::{
     ClusterReason, DriftReason, ExpiryReason, PackageReason, PackageSetReason, PackageSourceReason,
     RepositoryReason, RolloutReason, UnknownReason,
 };
-pub use repository::{
-    DEFAULT_INTERVAL, Repository, RepositorySpec, RepositoryStatus, THRESHOLD_RULE, Trust,
-};
+pub use repository::{DEFAULT_INTERVAL, THRESHOLD_RULE, Trust};
 pub use requirement::{
     InvalidRequirement, ONE_REQUIREMENT_RULE, ONE_VALUES_RULE, Required, Requirement,
     SHAPED_MEMBER_RULE,
 };
 pub use revision::{
-    IMMUTABLE_RULE, PackageRevision, PackageRevisionSpec, PackageRevisionStatus, Phase,
-    RevisionComponent, RevisionComponentStatus, revision_name,
+    IMMUTABLE_RULE, PackageRevisionSpec, PackageRevisionStatus, Phase, RevisionComponent,
+    RevisionComponentStatus, revision_name,
 };
 pub use schema::Rule;
 pub use source::{
-    DEFAULT_VARIANT, Library, PackageSource, PackageSourceSpec, PackageSourceStatus, Permissions,
-    PolicyRule, Rollback, SOURCE_REF_RULE, SourceKind, SourceRef, Variant,
+    DEFAULT_VARIANT, Library, PackageSourceSpec, PackageSourceStatus, Permissions, PolicyRule,
+    Rollback, SOURCE_REF_RULE, SourceKind, SourceRef, Variant,
 };
 pub use validate::InvalidSpec;
+
+pub use compat::{
+    Cluster, ComponentOverride, Desired, Package, PackageRevision, PackageSet, PackageSetSpec,
+    PackageSetStatus, PackageSource, PackageSpec, PackageStatus, Repository, RepositorySpec,
+    RepositoryStatus, SetPackage, SetRepository, extended, set_change, settings,
+};

@@ -12,11 +12,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::duration::{GoDuration, POSITIVE_DURATION_RULE};
+use crate::inputs::{ObjectPatch, ValuesReference};
 use crate::pattern::{CAPABILITY, OPTIONAL_SUBDOMAIN};
 use crate::requirement::Requirement;
 use crate::revision::Phase;
 use crate::schema::{Rule, free_object, rules};
-use crate::serial::is_zero_64;
+use crate::serial::{is_false, is_zero_64};
 
 crate::kind::kind! {
     /// The desired state: this package is installed, in this variant, at a version that matches this constraint.
@@ -43,6 +44,7 @@ pub const NAME_LENGTH_RULE: Rule = Rule {
 /// Desired state of a package.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
+#[non_exhaustive]
 pub struct PackageSpec {
     /// Variant to install; when empty, the one that requiring packages ask for, else `default`.
     #[serde(skip_serializing_if = "String::is_empty")]
@@ -73,11 +75,25 @@ pub struct PackageSpec {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("default" = CrdPolicy::default()))]
     pub crd_policy: Option<CrdPolicy>,
+    /// Stops installs, upgrades, retries and drift checks. Rollback and removal still work.
+    #[serde(skip_serializing_if = "is_false")]
+    pub suspend: bool,
+    /// What happens when a field that the package set is changed; Warn by default, if the backend detects drift.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub drift_policy: Option<DriftPolicy>,
+    /// What happens to the package's volume claims. By default they are deleted only when the package is removed directly.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub volume_policy: Option<VolumePolicy>,
+    /// Pins the index entry with this spec digest, `sha256:...`, so that newer builds are not selected.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    #[schemars(regex(pattern = "^(sha256:[0-9a-f]{64})?$"))]
+    pub digest: String,
 }
 
 /// Overrides for one component.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
+#[non_exhaustive]
 pub struct ComponentOverride {
     /// Whether the component is installed; true by default.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -94,6 +110,14 @@ pub struct ComponentOverride {
     #[serde(skip_serializing_if = "String::is_empty")]
     #[schemars(length(max = 63))]
     pub namespace: String,
+    /// Values from Secrets and ConfigMaps, merged in order below the inline values.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32))]
+    pub values_from: Vec<ValuesReference>,
+    /// Patches of the rendered objects, applied in order.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64))]
+    pub patches: Vec<ObjectPatch>,
 }
 
 /// How a new revision is applied.
@@ -123,9 +147,32 @@ pub enum CrdPolicy {
     Delete,
 }
 
+/// What happens when a field that a package set is changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub enum DriftPolicy {
+    /// Objects are not checked.
+    Ignore,
+    /// The Drifted condition names the object and field.
+    Warn,
+    /// The field is restored.
+    Correct,
+}
+
+/// What happens to a package's volume claims.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub enum VolumePolicy {
+    /// They are kept, even when the package is removed.
+    Retain,
+    /// Upgrades and hubs may delete them too.
+    Delete,
+}
+
 /// Observed state of a package.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
+#[non_exhaustive]
 pub struct PackageStatus {
     /// Generation of the Package most recently observed by the operator.
     #[serde(skip_serializing_if = "is_zero_64")]
@@ -152,6 +199,35 @@ pub struct PackageStatus {
     /// The next attempt after a failure; absent when no retry is scheduled.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub retry: Option<Retry>,
+    /// Volume claims that the package no longer renders and has kept.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub retained_volumes: Vec<String>,
+    /// A newer version that is offered and not installed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub available: Option<Available>,
+}
+
+/// A newer version that is offered and not installed.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", default)]
+#[non_exhaustive]
+pub struct Available {
+    /// The version.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub version: String,
+    /// What keeps the package from moving to it.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub held_by: String,
+}
+
+impl Available {
+    /// An offered `version` and what holds it back.
+    pub fn new(version: impl Into<String>, held_by: impl Into<String>) -> Self {
+        Self {
+            version: version.into(),
+            held_by: held_by.into(),
+        }
+    }
 }
 
 /// Whether a required package is ready.

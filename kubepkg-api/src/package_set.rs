@@ -23,15 +23,16 @@ crate::kind::kind! {
 /// The repositories and packages to install, and the clusters to install them in.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
+#[non_exhaustive]
 pub struct PackageSetSpec {
-    /// Labels of the clusters; an empty selector selects all.
+    /// Selects clusters by label; an empty selector selects all.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cluster_selector: Option<LabelSelector>,
-    /// Repositories that each cluster gets.
+    /// Repositories to create in each cluster.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
     pub repositories: Vec<SetRepository>,
-    /// Packages that each cluster gets.
+    /// Packages to create in each cluster.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
     pub packages: Vec<SetPackage>,
@@ -42,23 +43,23 @@ pub struct PackageSetSpec {
 
 /// A repository of a set.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
 pub struct SetRepository {
-    /// Name of the Repository in the members.
+    /// Name of the Repository in the member clusters.
     #[schemars(length(max = 253), regex(pattern = SUBDOMAIN))]
     pub name: String,
-    /// Its spec.
+    /// Spec of the Repository.
     pub spec: RepositorySpec,
 }
 
 /// A package of a set.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
 pub struct SetPackage {
-    /// Name of the Package in the members.
+    /// Name of the Package in the member clusters.
     #[schemars(length(max = 63), regex(pattern = SUBDOMAIN))]
     pub name: String,
-    /// Its spec.
+    /// Spec of the Package.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub spec: Option<PackageSpec>,
 }
@@ -90,6 +91,7 @@ impl Rollout {
 /// Progress of the set.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
+#[non_exhaustive]
 pub struct PackageSetStatus {
     /// Generation of the set most recently observed by the hub.
     #[serde(skip_serializing_if = "is_zero_64")]
@@ -111,6 +113,12 @@ pub struct PackageSetStatus {
     /// The current change, 16 hexadecimal digits.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub change: String,
+    /// Clusters that are no longer selected and may still hold objects of this set.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub pending_cleanup: Vec<String>,
+    /// Clusters admitted to the current change that are not ready with it yet.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub in_progress: Vec<String>,
 }
 
 /// Progress of one cluster.
@@ -132,6 +140,26 @@ pub struct SetCluster {
     /// Applied version of each package.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub versions: BTreeMap<String, String>,
+}
+
+impl SetRepository {
+    /// A repository named `name`.
+    pub fn new(name: impl Into<String>, spec: impl Into<RepositorySpec>) -> Self {
+        Self {
+            name: name.into(),
+            spec: spec.into(),
+        }
+    }
+}
+
+impl SetPackage {
+    /// A package named `name`.
+    pub fn new(name: impl Into<String>, spec: PackageSpec) -> Self {
+        Self {
+            name: name.into(),
+            spec: Some(spec),
+        }
+    }
 }
 
 #[cfg(test)]

@@ -23,6 +23,7 @@ pub const DEFAULT_INTERVAL: GoDuration = GoDuration::from_secs(600);
 /// Location of the index and the keys that are trusted to sign it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
+#[non_exhaustive]
 pub struct RepositorySpec {
     /// URL of the index.
     #[schemars(length(min = 1))]
@@ -46,6 +47,13 @@ pub struct RepositorySpec {
     /// Accept an unsigned index.
     #[serde(default, skip_serializing_if = "is_false")]
     pub allow_unsigned: bool,
+    /// Registries (`host` or `host:port`) that this repository's charts are pulled from without TLS.
+    #[serde(
+        rename = "plainHTTPRegistries",
+        default,
+        skip_serializing_if = "Vec::is_empty"
+    )]
+    pub plain_http_registries: Vec<String>,
 }
 
 /// A threshold that can be met.
@@ -71,6 +79,7 @@ pub struct Trust {
 /// The most recently accepted index and root.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
+#[non_exhaustive]
 pub struct RepositoryStatus {
     /// Generation of the Repository most recently observed by the operator.
     #[serde(skip_serializing_if = "is_zero_64")]
@@ -97,9 +106,29 @@ pub struct RepositoryStatus {
     /// Digest of the accepted root; another one of the same version is refused.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub root_digest: Option<Digest>,
+    /// The accepted root document; newer roots are verified starting from it.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub root: String,
+    /// Digest of the pinned root keys and threshold that the accepted root was verified from.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub trust_digest: Option<Digest>,
+    /// When the accepted index expires.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub index_expires: Option<Time>,
+    /// When the accepted root expires.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub root_expires: Option<Time>,
 }
 
 impl RepositorySpec {
+    /// The index at `url`, with no keys.
+    pub fn new(url: impl Into<String>) -> Self {
+        Self {
+            url: url.into(),
+            ..Self::default()
+        }
+    }
+
     /// How often the index is fetched.
     pub fn interval(&self) -> GoDuration {
         self.interval.unwrap_or(DEFAULT_INTERVAL)

@@ -19,17 +19,28 @@ const MAX_QUOTED: usize = 64;
 #[derive(Clone, Copy, Debug)]
 pub struct Member<'a> {
     name: &'a str,
-    package: &'a PackageSpec,
+    variant: &'a str,
+    ignored: &'a [String],
     source: &'a PackageSourceSpec,
     running: &'a str,
 }
 
 impl<'a> Member<'a> {
     /// The package `name` with its Package and PackageSource.
-    pub fn new(name: &'a str, package: &'a PackageSpec, source: &'a PackageSourceSpec) -> Self {
+    pub fn of(name: &'a str, package: &'a PackageSpec, source: &'a PackageSourceSpec) -> Self {
+        Self::from_parts(name, &package.variant, &package.ignore_dependencies, source)
+    }
+
+    pub(crate) fn from_parts(
+        name: &'a str,
+        variant: &'a str,
+        ignored: &'a [String],
+        source: &'a PackageSourceSpec,
+    ) -> Self {
         Self {
             name,
-            package,
+            variant,
+            ignored,
             source,
             running: "",
         }
@@ -62,7 +73,7 @@ impl fmt::Debug for Shape {
 
 impl Shape {
     /// The shape of a package that nothing requires.
-    pub fn unshaped(package: &PackageSpec) -> Self {
+    pub fn of(package: &PackageSpec) -> Self {
         Self {
             own_variant: package.variant.clone(),
             ..Self::default()
@@ -85,7 +96,7 @@ impl Shape {
     }
 
     /// The passed values of `component` with the Package's own merged over them.
-    pub fn values_for(&self, component: &str, package: &PackageSpec) -> Map<String, Value> {
+    pub fn values_of(&self, component: &str, package: &PackageSpec) -> Map<String, Value> {
         let mut values = self.values.get(component).cloned().unwrap_or_default();
         if let Some(own) = package
             .components
@@ -196,11 +207,9 @@ fn collect_requests<'a>(
     for member in members {
         let on_member = previous.get(member.name).map_or(&[][..], Vec::as_slice);
         let passed = agreed_variant(member.name, on_member).unwrap_or(member.running);
-        let variant = member
-            .source
-            .variant(first_set(&member.package.variant, passed));
+        let variant = member.source.variant(first_set(member.variant, passed));
         for requirement in variant.into_iter().flat_map(|variant| &variant.requires) {
-            if requirement.is_shaping() && !member.package.ignores(requirement) {
+            if requirement.is_shaping() && !member.ignored.contains(&requirement.package) {
                 requests
                     .entry(requirement.package.as_str())
                     .or_default()
@@ -231,9 +240,12 @@ fn agreed_variant<'a>(package: &str, requests: &[Request<'a>]) -> Result<&'a str
 }
 
 fn shape(member: &Member<'_>, requests: &[Request<'_>]) -> Result<Shape, ShapeError> {
-    let mut shape = Shape::unshaped(member.package);
+    let mut shape = Shape {
+        own_variant: member.variant.to_owned(),
+        ..Shape::default()
+    };
     let passed = agreed_variant(member.name, requests)?;
-    if member.package.variant.is_empty() && passed != DEFAULT_VARIANT {
+    if member.variant.is_empty() && passed != DEFAULT_VARIANT {
         passed.clone_into(&mut shape.passed_variant);
     }
     let Some(variant) = member.source.variant(shape.variant()) else {
@@ -349,7 +361,7 @@ mod tests {
             .collect();
         let members = || {
             all.iter()
-                .map(|(name, spec, source)| Member::new(name, spec, source))
+                .map(|(name, spec, source)| Member::of(name, spec, source))
         };
         assert_eq!(shapes(members()), shapes(members().rev()));
         shapes(members())
@@ -388,7 +400,7 @@ mod tests {
         let values = all["db"]
             .as_ref()
             .unwrap()
-            .values_for("server", &serde_json::from_value(own).unwrap());
+            .values_of("server", &serde_json::from_value(own).unwrap());
         assert_eq!(
             Value::Object(values),
             json!({ "x": { "a": 1, "b": 9, "c": 3 } })

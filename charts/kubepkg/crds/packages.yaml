@@ -164,6 +164,11 @@ spec:
                 - Retain
                 - Delete
                 type: string
+              digest:
+                description: Pins the index entry with this spec digest, sha256:...,
+                  so that newer builds are not selected.
+                pattern: ^(sha256:[0-9a-f]{64})?$
+                type: string
               driftPolicy:
                 description: |-
                   What happens when a field that the package set is changed; Warn by default, if the backend detects drift.
@@ -226,10 +231,30 @@ spec:
                 description: Constraint that the installed version satisfies, such
                   as ~1.16; empty is any version.
                 type: string
+              volumePolicy:
+                description: |-
+                  What happens to the package's volume claims. By default they are deleted only when the package is removed directly.
+
+                  Retain: They are kept, even when the package is removed.
+                  Delete: Upgrades and hubs may delete them too.
+                enum:
+                - Retain
+                - Delete
+                type: string
             type: object
           status:
             description: Observed state of a package.
             properties:
+              available:
+                description: A newer version that is offered and not installed.
+                properties:
+                  heldBy:
+                    description: What keeps the package from moving to it.
+                    type: string
+                  version:
+                    description: The version.
+                    type: string
+                type: object
               conditions:
                 description: Ready, with Reconciling or Stalled while it is not.
                 items:
@@ -336,6 +361,12 @@ spec:
                   operator.
                 format: int64
                 type: integer
+              retainedVolumes:
+                description: Volume claims that the package no longer renders and
+                  has kept.
+                items:
+                  type: string
+                type: array
               retry:
                 description: The next attempt after a failure; absent when no retry
                   is scheduled.
@@ -514,6 +545,11 @@ spec:
                 - Retain
                 - Delete
                 type: string
+              digest:
+                description: Pins the index entry with this spec digest, sha256:...,
+                  so that newer builds are not selected.
+                pattern: ^(sha256:[0-9a-f]{64})?$
+                type: string
               driftPolicy:
                 description: |-
                   What happens when a field that the package set is changed; Warn by default, if the backend detects drift.
@@ -576,10 +612,30 @@ spec:
                 description: Constraint that the installed version satisfies, such
                   as ~1.16; empty is any version.
                 type: string
+              volumePolicy:
+                description: |-
+                  What happens to the package's volume claims. By default they are deleted only when the package is removed directly.
+
+                  Retain: They are kept, even when the package is removed.
+                  Delete: Upgrades and hubs may delete them too.
+                enum:
+                - Retain
+                - Delete
+                type: string
             type: object
           status:
             description: Observed state of a package.
             properties:
+              available:
+                description: A newer version that is offered and not installed.
+                properties:
+                  heldBy:
+                    description: What keeps the package from moving to it.
+                    type: string
+                  version:
+                    description: The version.
+                    type: string
+                type: object
               conditions:
                 description: Ready, with Reconciling or Stalled while it is not.
                 items:
@@ -686,6 +742,12 @@ spec:
                   operator.
                 format: int64
                 type: integer
+              retainedVolumes:
+                description: Volume claims that the package no longer renders and
+                  has kept.
+                items:
+                  type: string
+                type: array
               retry:
                 description: The next attempt after a failure; absent when no retry
                   is scheduled.
@@ -864,6 +926,11 @@ spec:
                 - Retain
                 - Delete
                 type: string
+              digest:
+                description: Pins the index entry with this spec digest, sha256:...,
+                  so that newer builds are not selected.
+                pattern: ^(sha256:[0-9a-f]{64})?$
+                type: string
               driftPolicy:
                 description: |-
                   What happens when a field that the package set is changed; Warn by default, if the backend detects drift.
@@ -926,10 +993,30 @@ spec:
                 description: Constraint that the installed version satisfies, such
                   as ~1.16; empty is any version.
                 type: string
+              volumePolicy:
+                description: |-
+                  What happens to the package's volume claims. By default they are deleted only when the package is removed directly.
+
+                  Retain: They are kept, even when the package is removed.
+                  Delete: Upgrades and hubs may delete them too.
+                enum:
+                - Retain
+                - Delete
+                type: string
             type: object
           status:
             description: Observed state of a package.
             properties:
+              available:
+                description: A newer version that is offered and not installed.
+                properties:
+                  heldBy:
+                    description: What keeps the package from moving to it.
+                    type: string
+                  version:
+                    description: The version.
+                    type: string
+                type: object
               conditions:
                 description: Ready, with Reconciling or Stalled while it is not.
                 items:
@@ -1036,6 +1123,12 @@ spec:
                   operator.
                 format: int64
                 type: integer
+              retainedVolumes:
+                description: Volume claims that the package no longer renders and
+                  has kept.
+                items:
+                  type: string
+                type: array
               retry:
                 description: The next attempt after a failure; absent when no retry
                   is scheduled.

@@ -222,6 +222,11 @@ spec:
                           - Retain
                           - Delete
                           type: string
+                        digest:
+                          description: Pins the index entry with this spec digest,
+                            sha256:..., so that newer builds are not selected.
+                          pattern: ^(sha256:[0-9a-f]{64})?$
+                          type: string
                         driftPolicy:
                           description: |-
                             What happens when a field that the package set is changed; Warn by default, if the backend detects drift.
@@ -283,6 +288,16 @@ spec:
                         version:
                           description: Constraint that the installed version satisfies,
                             such as ~1.16; empty is any version.
+                          type: string
+                        volumePolicy:
+                          description: |-
+                            What happens to the package's volume claims. By default they are deleted only when the package is removed directly.
+
+                            Retain: They are kept, even when the package is removed.
+                            Delete: Upgrades and hubs may delete them too.
+                          enum:
+                          - Retain
+                          - Delete
                           type: string
                       type: object
                   required:
@@ -760,6 +775,11 @@ spec:
                           - Retain
                           - Delete
                           type: string
+                        digest:
+                          description: Pins the index entry with this spec digest,
+                            sha256:..., so that newer builds are not selected.
+                          pattern: ^(sha256:[0-9a-f]{64})?$
+                          type: string
                         driftPolicy:
                           description: |-
                             What happens when a field that the package set is changed; Warn by default, if the backend detects drift.
@@ -821,6 +841,16 @@ spec:
                         version:
                           description: Constraint that the installed version satisfies,
                             such as ~1.16; empty is any version.
+                          type: string
+                        volumePolicy:
+                          description: |-
+                            What happens to the package's volume claims. By default they are deleted only when the package is removed directly.
+
+                            Retain: They are kept, even when the package is removed.
+                            Delete: Upgrades and hubs may delete them too.
+                          enum:
+                          - Retain
+                          - Delete
                           type: string
                       type: object
                   required:
@@ -1298,6 +1328,11 @@ spec:
                           - Retain
                           - Delete
                           type: string
+                        digest:
+                          description: Pins the index entry with this spec digest,
+                            sha256:..., so that newer builds are not selected.
+                          pattern: ^(sha256:[0-9a-f]{64})?$
+                          type: string
                         driftPolicy:
                           description: |-
                             What happens when a field that the package set is changed; Warn by default, if the backend detects drift.
@@ -1359,6 +1394,16 @@ spec:
                         version:
                           description: Constraint that the installed version satisfies,
                             such as ~1.16; empty is any version.
+                          type: string
+                        volumePolicy:
+                          description: |-
+                            What happens to the package's volume claims. By default they are deleted only when the package is removed directly.
+
+                            Retain: They are kept, even when the package is removed.
+                            Delete: Upgrades and hubs may delete them too.
+                          enum:
+                          - Retain
+                          - Delete
                           type: string
                       type: object
                   required:

@@ -8,8 +8,9 @@ use kube::core::{ApiResource, DynamicObject};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::extended::{PackageSpec, Repository, RepositorySpec};
-use crate::{ApiGroup, Digest, Package, PackageReason, PackageStatus, canonical, condition, keys};
+use crate::desired::Written;
+use crate::v1::{Package, PackageSpec, PackageStatus, Repository, RepositorySpec};
+use crate::{ApiGroup, Digest, PackageReason, canonical, condition, keys};
 
 /// The kinds that a set writes, in the order it writes them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -48,7 +49,7 @@ impl ObjectKind {
                 canonical::digest(&RepositorySpec::deserialize(spec).ok()?.without_defaults())
             }
             Self::Package => {
-                canonical::digest(&PackageSpec::deserialize(spec).ok()?.without_defaults())
+                canonical::digest(&Written::new(&PackageSpec::deserialize(spec).ok()?))
             }
         }
         .ok()

@@ -10,13 +10,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use self::package::{Package, PackageSpec};
-use crate::canonical::{self, CanonicalError};
+use super::{package_set, repository};
+use crate::Rollout;
+use crate::canonical::CanonicalError;
 use crate::digest::Digest;
-use crate::package_set::{self, Rollout};
 use crate::pattern::SUBDOMAIN;
-use crate::repository;
 
-crate::kind::kind! {
+super::kinds::kind! {
     /// A package index that the cluster installs packages from.
     Repository {
         plural: "repositories", singular: "repository", short: ["pkgrepo"],
@@ -24,7 +24,7 @@ crate::kind::kind! {
     }
 }
 
-crate::kind::kind! {
+super::kinds::kind! {
     /// Packages and repositories for a set of member clusters.
     PackageSet {
         plural: "packagesets", singular: "packageset", short: ["pkgset"],
@@ -186,22 +186,7 @@ impl SetRepository {
 
 impl From<package_set::PackageSetSpec> for PackageSetSpec {
     fn from(spec: package_set::PackageSetSpec) -> Self {
-        let repositories = spec.repositories.into_iter();
-        Self {
-            cluster_selector: spec.cluster_selector,
-            repositories: repositories
-                .map(|r| SetRepository::new(r.name, r.spec))
-                .collect(),
-            packages: spec
-                .packages
-                .into_iter()
-                .map(|p| SetPackage {
-                    name: p.name,
-                    spec: p.spec.map(Into::into),
-                })
-                .collect(),
-            rollout: spec.rollout,
-        }
+        crate::v1::PackageSetSpec::from(spec).into()
     }
 }
 
@@ -211,38 +196,7 @@ impl PackageSetSpec {
     /// # Errors
     /// Never for values that came from JSON; see [`CanonicalError`].
     pub fn change(&self) -> Result<String, CanonicalError> {
-        #[derive(Serialize)]
-        #[serde(rename_all = "PascalCase")]
-        struct Change {
-            repositories: Vec<SetRepository>,
-            packages: Vec<SetPackage>,
-        }
-
-        let repositories = self
-            .repositories
-            .iter()
-            .map(|repository| SetRepository {
-                name: repository.name.clone(),
-                spec: repository.spec.without_defaults(),
-            })
-            .collect();
-        let packages = self
-            .packages
-            .iter()
-            .map(|package| SetPackage {
-                name: package.name.clone(),
-                spec: package
-                    .spec
-                    .as_ref()
-                    .map(PackageSpec::without_defaults)
-                    .filter(|spec| *spec != PackageSpec::default()),
-            })
-            .collect();
-        let digest = canonical::digest(&Change {
-            repositories,
-            packages,
-        })?;
-        Ok(digest.hex().chars().take(16).collect())
+        crate::v1::PackageSetSpec::from(self.clone()).change()
     }
 }
 

@@ -1,6 +1,5 @@
-//! The fields of a Package that [`crate::PackageSpec`] lacks: suspension, drift, referenced values and patches.
+//! Inputs of a component besides its inline values: referenced values and patches.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use schemars::JsonSchema;
@@ -8,49 +7,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::pattern::{OPTIONAL_SUBDOMAIN, SUBDOMAIN};
 use crate::serial::is_false;
-
-/// How an installed package is operated.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", default)]
-#[non_exhaustive]
-pub struct PackageSettings {
-    /// Stops installs, upgrades, retries and drift checks. Rollback and removal still work.
-    #[serde(skip_serializing_if = "is_false")]
-    pub suspend: bool,
-    /// What happens when a field that the package set is changed; Warn by default, if the backend detects drift.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub drift_policy: Option<DriftPolicy>,
-    /// Settings by component name.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub components: BTreeMap<String, ComponentSettings>,
-}
-
-/// What happens when a field that a package set is changed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
-pub enum DriftPolicy {
-    /// Objects are not checked.
-    Ignore,
-    /// The Drifted condition names the object and field.
-    Warn,
-    /// The field is restored.
-    Correct,
-}
-
-/// Inputs of one component besides its inline values.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "camelCase", default)]
-#[non_exhaustive]
-pub struct ComponentSettings {
-    /// Values from Secrets and ConfigMaps, merged in order below the inline values.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 32))]
-    pub values_from: Vec<ValuesReference>,
-    /// Patches of the rendered objects, applied in order.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 64))]
-    pub patches: Vec<ObjectPatch>,
-}
 
 /// One key of a Secret or ConfigMap.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -6,11 +6,11 @@ use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use serde_json::{Map, Value, json};
 
-use crate::package::{self, PackageStatus};
+use crate::PackageStatus;
 use crate::settings::{ComponentSettings, PackageSettings};
 use crate::shape::merge_values;
 
-crate::kind::kind! {
+super::super::kinds::kind! {
     /// The desired state: this package is installed, in this variant, at a version that matches this constraint.
     Package {
         plural: "packages", singular: "package", short: ["pkg", "pkgs"],
@@ -24,14 +24,14 @@ crate::kind::kind! {
 #[non_exhaustive]
 pub struct PackageSpec {
     /// What is installed.
-    pub base: package::PackageSpec,
+    pub base: crate::PackageSpec,
     /// The remaining fields.
     pub settings: PackageSettings,
 }
 
 impl Package {
     /// Separates the settings from the rest of the object.
-    pub fn into_parts(self) -> (package::Package, PackageSettings) {
+    pub fn into_parts(self) -> (crate::Package, PackageSettings) {
         let Self {
             api_version,
             kind,
@@ -40,7 +40,7 @@ impl Package {
             status,
         } = self;
         (
-            package::Package {
+            crate::Package {
                 api_version,
                 kind,
                 metadata,
@@ -106,7 +106,7 @@ impl JsonSchema for PackageSpec {
         merged(
             &[
                 PackageSettings::json_schema(generator),
-                package::PackageSpec::json_schema(generator),
+                crate::PackageSpec::json_schema(generator),
             ]
             .map(Value::from),
         )

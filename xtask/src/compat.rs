@@ -1,6 +1,6 @@
 //! `cargo xtask compat`: checks that programs written against the released crates still compile.
 //!
-//! cargo-semver-checks compares the rustdoc JSON of the released commit with that of the working tree, as a minor release:
+//! cargo-semver-checks compares the rustdoc JSON of each released commit with that of the working tree, as a minor release:
 //! additions pass, and nothing else does. It gets finished JSON because it would otherwise build every crate's dependencies
 //! separately. In that mode it does not see manifests, so features are compared here.
 
@@ -16,8 +16,11 @@ use serde_json::Value;
 use crate::run::{Failure, Result, built, cargo, file, json, output, root, run};
 use crate::{assets, tools};
 
-/// The last released commit.
-const RELEASED: &str = "a340c8243382113bbfb7e74fd1c4117d9e219a5a";
+/// The released commits.
+const RELEASED: &[&str] = &[
+    "a340c8243382113bbfb7e74fd1c4117d9e219a5a",
+    "b069fa7eb82f43f177e6774e3b03e3b43c824f22",
+];
 
 /// Released crates that re-export their items from the crates that those moved to.
 const MOVED: &[(&str, &[&str])] = &[
@@ -27,11 +30,28 @@ const MOVED: &[(&str, &[&str])] = &[
 
 /// Compares every released crate with its current version.
 pub(crate) fn check() -> Result<()> {
-    let released = released()?;
+    let releases: Vec<_> = RELEASED
+        .iter()
+        .copied()
+        .map(released)
+        .collect::<Result<_>>()?;
     let current = document(root())?;
+    let mut broken = Vec::new();
+    for (commit, released) in RELEASED.iter().zip(releases) {
+        println!("comparing with {commit:.7}");
+        broken.extend(
+            breaks(&released, &current)?
+                .iter()
+                .map(|problem| format!("since {commit:.7}: {problem}")),
+        );
+    }
+    Failure::unless_empty("the released API is broken", &broken)
+}
+
+fn breaks(released: &Path, current: &Path) -> Result<Vec<String>> {
     let current_features = published(root())?;
     let mut broken = Vec::new();
-    for (name, features) in published(&released)? {
+    for (name, features) in published(released)? {
         let Some(kept) = current_features.get(&name) else {
             broken.push(format!("{name} is no longer published"));
             continue;
@@ -48,15 +68,15 @@ pub(crate) fn check() -> Result<()> {
                 "--release-type=minor",
                 "--baseline-rustdoc",
             ])
-            .arg(json_path(&released, &name))
+            .arg(json_path(released, &name))
             .arg("--current-rustdoc")
-            .arg(with_moved_items(&current, &name)?);
+            .arg(with_moved_items(current, &name)?);
         println!("{name}");
         if run(&mut compare, "").is_err() {
             broken.push(format!("{name} has breaking changes; see above"));
         }
     }
-    Failure::unless_empty("the released API is broken", &broken)
+    Ok(broken)
 }
 
 /// The published crates of a workspace, with their features.
@@ -74,14 +94,14 @@ pub(crate) fn published(workspace: &Path) -> Result<BTreeMap<String, BTreeSet<St
         .collect())
 }
 
-/// A cached checkout of the released commit with its rustdoc JSON at the top.
-fn released() -> Result<PathBuf> {
+/// A cached checkout of a released commit with its rustdoc JSON at the top.
+fn released(commit: &str) -> Result<PathBuf> {
     let compiler = output(
         Command::new("rustc").arg("--version").current_dir(root()),
         "",
     )?;
     let version = compiler.split(' ').nth(1).unwrap_or_default();
-    let directory = assets::cache()?.join(format!("released-{RELEASED}-{version}"));
+    let directory = assets::cache()?.join(format!("released-{commit}-{version}"));
     let complete = directory.join("complete");
     if complete.exists() {
         return Ok(directory);
@@ -89,29 +109,35 @@ fn released() -> Result<PathBuf> {
     fs::create_dir_all(&directory).map_err(file("create", &directory))?;
     let archive = directory.join("source.tar");
     let mut git = Command::new("git");
-    git.current_dir(root()).args(["archive", RELEASED, "-o"]);
+    git.current_dir(root()).args(["archive", commit, "-o"]);
     run(git.arg(&archive), "")?;
     fs::File::open(&archive)
         .and_then(|source| tar::Archive::new(source).unpack(&directory))
         .map_err(file("unpack", &archive))?;
-    // Crates at the same path in two workspaces would share build fingerprints, so the target directory is separate.
+    // Sharing the target directory saves building the dependencies again. A version of their own keeps the released
+    // crates from sharing build fingerprints with the current ones.
+    let manifest = directory.join("Cargo.toml");
+    let mark = |line: &str| match line.strip_suffix('"') {
+        Some(open) if line.starts_with("version = ") => format!("{open}+{commit:.7}\"\n"),
+        _ => format!("{line}\n"),
+    };
+    fs::read_to_string(&manifest)
+        .and_then(|text| fs::write(&manifest, text.lines().map(mark).collect::<String>()))
+        .map_err(file("edit", &manifest))?;
     let documented = document(&directory)?;
     for name in published(&directory)?.keys() {
         let path = json_path(&documented, name);
-        fs::rename(&path, json_path(&directory, name)).map_err(file("move", &path))?;
+        fs::copy(&path, json_path(&directory, name)).map_err(file("copy", &path))?;
     }
-    fs::remove_dir_all(directory.join("target")).map_err(file("clean", &directory))?;
+    // Otherwise cargo could take these files for the documentation of the current crates.
+    fs::remove_dir_all(&documented).map_err(file("clean", &documented))?;
     fs::write(&complete, "").map_err(file("write", &complete))?;
     Ok(directory)
 }
 
 /// Writes the rustdoc JSON of a workspace's libraries and returns its directory.
 fn document(workspace: &Path) -> Result<PathBuf> {
-    let target = if workspace == root() {
-        built()?.join("..")
-    } else {
-        workspace.join("target")
-    };
+    let target = built()?.join("..");
     let mut command = cargo();
     command
         .current_dir(workspace)

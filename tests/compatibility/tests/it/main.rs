@@ -1,4 +1,4 @@
-//! Opens a sandbox directory that a released `kubepkg` wrote with `record.sh`.
+//! Opens the data that released programs wrote with `record.sh` and `record-platform.sh`.
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 use std::path::Path;
@@ -10,6 +10,16 @@ use serde_json::Value;
 
 /// The port of the chart repository in the recorded PackageSources.
 const CHART_PORT: u16 = 18613;
+/// The port of the package repository in `servers.sh`.
+const SITE_PORT: u16 = 18615;
+
+fn unpack(archive: &[u8]) -> tempfile::TempDir {
+    let directory = tempfile::tempdir().unwrap();
+    tar::Archive::new(flate2::read::GzDecoder::new(archive))
+        .unpack(&directory)
+        .unwrap();
+    directory
+}
 
 /// Runs a script against the recorded sandbox, with `$P` set to a package, and returns its standard output.
 fn in_sandbox(directory: &Path, package: &str, script: &str) -> String {
@@ -63,12 +73,8 @@ versions
 
 #[test]
 fn released_packages_keep_their_history_and_can_be_upgraded_rolled_back_and_removed() {
-    let scratch = tempfile::tempdir().unwrap();
+    let scratch = unpack(include_bytes!("../../testdata/a340c82.tar.gz"));
     let directory = scratch.path();
-    let archive = include_bytes!("../../testdata/a340c82.tar.gz").as_slice();
-    tar::Archive::new(flate2::read::GzDecoder::new(archive))
-        .unpack(directory)
-        .unwrap();
     let _charts = Site::start_on(CHART_PORT, directory.join("site")).unwrap();
 
     for (package, count, version) in [
@@ -88,4 +94,36 @@ fn released_packages_keep_their_history_and_can_be_upgraded_rolled_back_and_remo
             format!("{version} {version}\n1.0.2 1.0.2\n1.0.0 1.0.0\n\n")
         );
     }
+}
+
+#[test]
+fn a_released_platform_gets_no_new_revision_and_all_its_files_still_work() {
+    let directory = unpack(include_bytes!("../../testdata/b069fa7.tar.gz"));
+    let _site = Site::start_on(SITE_PORT, directory.path().join("site")).unwrap();
+    let path = format!(
+        "{}:{}:{}",
+        Programs::build().unwrap().path("").display(),
+        Assets::find().unwrap().folder().display(),
+        std::env::var("PATH").unwrap()
+    );
+    let script = concat!(
+        "exec >&2\n",
+        include_str!("../../servers.sh"),
+        include_str!("platform.sh")
+    );
+    let output = Command::new("kubepkg")
+        .args([
+            "sandbox", "--bare", "--dir", "sandbox", "--", "bash", "-c", script,
+        ])
+        .current_dir(&directory)
+        .env_clear()
+        .env("PATH", path)
+        .env("HOME", directory.path())
+        .output()
+        .unwrap();
+    assert!(
+        output.status.success(),
+        "{}",
+        String::from_utf8_lossy(&output.stderr)
+    );
 }

@@ -6,6 +6,7 @@
 mod exceptions;
 mod features;
 mod floors;
+mod imports;
 mod source;
 
 use std::fs;
@@ -43,6 +44,7 @@ fn crates(root: &Path) -> Result<Vec<(String, PathBuf)>> {
 fn check(root: &Path) -> Result<Vec<String>> {
     let mut offences = floors::check(root)?;
     offences.extend(exceptions::check(root)?);
+    offences.extend(imports::check(root)?);
     offences.extend(features::check()?);
     for path in files(root)? {
         let name = path

@@ -252,7 +252,11 @@ async fn verify(
     let signatures =
         Signatures::parse(&text).map_err(|error| LoadError::Signatures(signature_url, error))?;
     let needed = role.threshold();
-    match off_runtime(&url, move || role.shortfall(&index, &signatures)).await? {
+    match off_runtime(&url, index.len(), move || {
+        role.shortfall(&index, &signatures)
+    })
+    .await?
+    {
         0 => Ok(()),
         missing => Err(LoadError::Untrusted {
             url,
@@ -268,6 +272,7 @@ async fn parse(
     bytes: Bytes,
     previous: Option<Arc<Index>>,
 ) -> Result<Arc<Index>, LoadError> {
+    let size = bytes.len();
     let parse = move || {
         let digest = Digest::of(&bytes);
         match previous {
@@ -275,15 +280,20 @@ async fn parse(
             _ => Index::parse_hashed(&bytes, &digest).map(Arc::new),
         }
     };
-    off_runtime(url, parse)
+    off_runtime(url, size, parse)
         .await?
         .map_err(|error| LoadError::Index(url.to_owned(), error))
 }
 
+/// Moves work on an index of `size` bytes to another thread, unless it is too short to delay other tasks.
 async fn off_runtime<T: Send + 'static>(
     url: &str,
+    size: usize,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, LoadError> {
+    if size <= 64 << 10 {
+        return Ok(work());
+    }
     tokio::task::spawn_blocking(work)
         .await
         .map_err(|error| LoadError::Fetch(url.to_owned(), error.into()))

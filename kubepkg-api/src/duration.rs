@@ -8,17 +8,12 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
+use kubepkg_syntax::duration::{self, ParseError};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 
 use crate::pattern::GO_DURATION;
 use crate::schema::Rule;
-
-const MICROSECOND: u64 = 1_000;
-const MILLISECOND: u64 = 1_000 * MICROSECOND;
-const SECOND: u64 = 1_000 * MILLISECOND;
-const MINUTE: u64 = 60 * SECOND;
-const HOUR: u64 = 60 * MINUTE;
 
 /// A signed duration in whole nanoseconds, read and written as Go does (`10m`, `1h30m0s`).
 #[derive(
@@ -94,154 +89,26 @@ impl GoDuration {
     /// # Errors
     /// [`InvalidDuration`], for exactly the texts that Go's `time.ParseDuration` refuses.
     pub fn parse(text: &str) -> Result<Self, InvalidDuration> {
-        let syntax = || InvalidDuration::Syntax {
-            text: text.to_owned(),
-        };
-        let overflow = || InvalidDuration::Overflow {
-            text: text.to_owned(),
-        };
-        let (negative, mut rest) = match text.as_bytes().first() {
-            Some(b'-') => (true, text.get(1..).unwrap_or_default()),
-            Some(b'+') => (false, text.get(1..).unwrap_or_default()),
-            _ => (false, text),
-        };
-        if rest == "0" {
-            return Ok(Self(0));
-        }
-        if rest.is_empty() {
-            return Err(syntax());
-        }
-        let mut total: u64 = 0;
-        while !rest.is_empty() {
-            let (whole, after) = split_digits(rest);
-            let (fraction, after) = match after.strip_prefix('.') {
-                Some(tail) => split_digits(tail),
-                None => ("", after),
-            };
-            if whole.is_empty() && fraction.is_empty() {
-                return Err(syntax());
+        duration::parse(text.as_bytes()).map(Self).map_err(|error| {
+            let text = text.to_owned();
+            match error {
+                ParseError::MissingUnit => InvalidDuration::MissingUnit { text },
+                ParseError::UnknownUnit(unit) => InvalidDuration::UnknownUnit {
+                    text,
+                    unit: String::from_utf8_lossy(unit).into_owned(),
+                },
+                ParseError::Overflow => InvalidDuration::Overflow { text },
+                _ => InvalidDuration::Syntax { text },
             }
-            let end = after
-                .find(|c: char| c == '.' || c.is_ascii_digit())
-                .unwrap_or(after.len());
-            let (unit, tail) = after.split_at(end);
-            let scale = match unit {
-                "" => {
-                    return Err(InvalidDuration::MissingUnit {
-                        text: text.to_owned(),
-                    });
-                }
-                "ns" => 1,
-                "us" | "µs" | "μs" => MICROSECOND,
-                "ms" => MILLISECOND,
-                "s" => SECOND,
-                "m" => MINUTE,
-                "h" => HOUR,
-                other => {
-                    return Err(InvalidDuration::UnknownUnit {
-                        text: text.to_owned(),
-                        unit: other.to_owned(),
-                    });
-                }
-            };
-            let part = scaled(whole, fraction, scale).ok_or_else(overflow)?;
-            total = total
-                .checked_add(part)
-                .filter(|sum| *sum <= 1 << 63)
-                .ok_or_else(overflow)?;
-            rest = tail;
-        }
-        // The one negative number without a positive twin is allowed, as in Go.
-        if negative {
-            return Ok(Self(
-                0_i64.checked_sub_unsigned(total).ok_or_else(overflow)?,
-            ));
-        }
-        i64::try_from(total).map(Self).map_err(|_| overflow())
+        })
     }
-}
-
-fn split_digits(text: &str) -> (&str, &str) {
-    text.split_at(
-        text.find(|c: char| !c.is_ascii_digit())
-            .unwrap_or(text.len()),
-    )
-}
-
-/// `whole.fraction` units of `scale` nanoseconds; `None` when that exceeds 63 bits. Digits of the fraction that
-/// do not fit are dropped and the product is taken in floating point, both as in Go, so that the last nanosecond
-/// agrees.
-fn scaled(whole: &str, fraction: &str, scale: u64) -> Option<u64> {
-    const LIMIT: u64 = 1 << 63;
-    let mut value: u64 = 0;
-    for digit in whole.bytes() {
-        value = value
-            .checked_mul(10)?
-            .checked_add(u64::from(digit - b'0'))
-            .filter(|v| *v <= LIMIT)?;
-    }
-    let mut value = value.checked_mul(scale).filter(|v| *v <= LIMIT)?;
-    let mut digits: u64 = 0;
-    let mut divisor: f64 = 1.0;
-    for digit in fraction.bytes() {
-        let Some(next) = digits
-            .checked_mul(10)
-            .and_then(|d| d.checked_add(u64::from(digit - b'0')))
-            .filter(|d| i64::try_from(*d).is_ok())
-        else {
-            break;
-        };
-        digits = next;
-        divisor *= 10.0;
-    }
-    if digits > 0 {
-        #[expect(
-            clippy::cast_precision_loss,
-            clippy::cast_possible_truncation,
-            clippy::cast_sign_loss,
-            reason = "Go computes the fraction in float64 and truncates; the result is positive and below the unit"
-        )]
-        let extra = (digits as f64 * (scale as f64 / divisor)) as u64;
-        value = value.checked_add(extra).filter(|v| *v <= LIMIT)?;
-    }
-    Some(value)
 }
 
 impl fmt::Display for GoDuration {
     /// Go's `Duration.String`: `1h30m0s`, `1.5s`, `100ms`, `2µs`, `0s`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let nanos = self.0.unsigned_abs();
-        if self.0 < 0 {
-            f.write_str("-")?;
-        }
-        if nanos < SECOND {
-            return match nanos {
-                0 => f.write_str("0s"),
-                n if n < MICROSECOND => write!(f, "{n}ns"),
-                n if n < MILLISECOND => write_decimal(f, n, MICROSECOND, "µs"),
-                n => write_decimal(f, n, MILLISECOND, "ms"),
-            };
-        }
-        let (hours, minutes) = (nanos / HOUR, nanos / MINUTE % 60);
-        if hours > 0 {
-            write!(f, "{hours}h")?;
-        }
-        if nanos >= MINUTE {
-            write!(f, "{minutes}m")?;
-        }
-        write_decimal(f, nanos % MINUTE, SECOND, "s")
+        f.write_str(&duration::format(self.0))
     }
-}
-
-/// `nanos / unit` with as many decimals as are needed.
-fn write_decimal(f: &mut fmt::Formatter<'_>, nanos: u64, unit: u64, name: &str) -> fmt::Result {
-    let (whole, rest) = (nanos / unit, nanos % unit);
-    if rest == 0 {
-        return write!(f, "{whole}{name}");
-    }
-    let width = unit.ilog10() as usize;
-    let digits = format!("{rest:0width$}");
-    write!(f, "{whole}.{}{name}", digits.trim_end_matches('0'))
 }
 
 impl FromStr for GoDuration {

@@ -108,20 +108,17 @@ impl OciUrl {
         if !OCI_URL_RULE.matches(text) {
             return Err(syntax());
         }
-        let (rest, digest) = match rest.split_once('@') {
-            Some((rest, digest)) => (rest, Some(Digest::new(digest).map_err(|_| syntax())?)),
-            None => (rest, None),
-        };
-        let (registry, path) = rest.split_once('/').ok_or_else(syntax)?;
-        let (repository, tag) = match path.split_once(':') {
-            Some((repository, tag)) => (repository, Some(tag.to_owned())),
-            None => (path, None),
-        };
+        let image = kubepkg_syntax::ImageRef::split(rest);
+        let (registry, repository) = image.name.split_once('/').ok_or_else(syntax)?;
         Ok(Self {
             registry: registry.to_owned(),
             repository: repository.to_owned(),
-            tag,
-            digest,
+            tag: image.tag.map(str::to_owned),
+            digest: image
+                .digest
+                .map(Digest::new)
+                .transpose()
+                .map_err(|_| syntax())?,
         })
     }
 }

@@ -1,8 +1,10 @@
 //! File access that is bounded, confined to the recipe directory, or atomic.
 
 use std::fs;
-use std::io::{self, Read, Write};
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
+
+use kubepkg_host::file::{self, Access};
 
 use crate::error::{BuildError, Cause};
 
@@ -44,18 +46,8 @@ pub(crate) fn confine(root: &Path, relative: &Path) -> Result<PathBuf, Cause> {
 /// Creates or replaces a file in one step. An existing file keeps its permissions.
 pub(crate) fn write(directory: &Path, name: &str, text: &str) -> Result<PathBuf, BuildError> {
     let path = directory.join(name);
-    let write = || -> io::Result<()> {
-        fs::create_dir_all(directory)?;
-        let mut file =
-            tempfile::Builder::new().make_in(directory, |path| fs::File::create_new(path))?;
-        file.write_all(text.as_bytes())?;
-        if let Ok(existing) = fs::metadata(&path) {
-            file.as_file().set_permissions(existing.permissions())?;
-        }
-        file.as_file().sync_all()?;
-        file.persist(&path)?;
-        Ok(())
-    };
-    write().map_err(|error| BuildError::input(path.display(), error))?;
+    fs::create_dir_all(directory)
+        .and_then(|()| file::replace(&path, text.as_bytes(), Access::Unchanged))
+        .map_err(|error| BuildError::input(path.display(), error))?;
     Ok(path)
 }

@@ -1,11 +1,11 @@
 //! Plugins that are programs on `PATH`.
 
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use kubepkg_source::tree::{self, Tree, TreeError};
-use tokio::process::Command;
 
 use crate::plugin::{PluginCall, PluginError, SourceOutput, SourcePlugin, StepPlugin};
 use crate::process;

@@ -4,6 +4,7 @@ use std::fmt;
 
 use kubepkg_api::Digest;
 use kubepkg_source::{OciReference, Remote};
+use kubepkg_syntax::ImageRef;
 use serde_json::{Map, Value};
 
 use crate::error::Cause;
@@ -22,7 +23,8 @@ impl Image {
     pub(crate) fn parse(text: &str) -> Result<Self, Cause> {
         let invalid =
             |error: &dyn fmt::Display| format!("invalid image reference {text:?}: {error}");
-        let reference = OciReference::parse(&qualify(text)).map_err(|error| invalid(&error))?;
+        let reference = OciReference::parse(&ImageRef::split(text).qualified())
+            .map_err(|error| invalid(&error))?;
         let digest = text
             .contains('@')
             .then(|| Digest::new(&reference.digest))
@@ -67,21 +69,6 @@ impl fmt::Display for Image {
             .iter()
             .try_for_each(|digest| write!(f, "@{digest}"))
     }
-}
-
-/// Adds the registry and namespace that Docker assumes: `nginx` is `docker.io/library/nginx`.
-pub(crate) fn qualify(text: &str) -> String {
-    let path = match text.split_once('/') {
-        Some(("docker.io" | "index.docker.io", path)) => path,
-        Some((host, _)) if host == "localhost" || host.contains(['.', ':']) => {
-            return text.to_owned();
-        }
-        _ => text,
-    };
-    format!(
-        "docker.io/{}{path}",
-        if path.contains('/') { "" } else { "library/" }
-    )
 }
 
 /// The images of an object, by JSON pointer: those of containers and image volumes, and the `image` fields of a spec.

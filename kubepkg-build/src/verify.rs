@@ -1,7 +1,8 @@
 //! The `verify` block: cosign signatures of images and Helm provenance files of charts.
 
+use std::process::Command;
+
 use kubepkg_api::ChartRef;
-use tokio::process::Command;
 
 use crate::builder::Builder;
 use crate::error::{BuildError, Cause, Diagnostic};

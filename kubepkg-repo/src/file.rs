@@ -1,13 +1,10 @@
 //! Size-limited reads and atomic writes of local files.
 
 use std::fs;
-use std::io::{self, Read, Write};
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-use tempfile::NamedTempFile;
-
-/// Permissions of files that a web server must be able to read.
-pub(crate) const PUBLIC: u32 = 0o644;
+use kubepkg_host::file::{Access, Staged};
 
 /// A file could not be read or written.
 #[derive(Debug, thiserror::Error)]
@@ -64,42 +61,28 @@ pub(crate) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
 }
 
 /// Writes a temporary file next to `path`, creating the directory if needed.
-pub(crate) fn stage(path: &Path, bytes: &[u8], mode: u32) -> Result<NamedTempFile, FileError> {
-    let stage = || {
-        let directory = path.parent().unwrap_or(Path::new(""));
-        fs::create_dir_all(directory)?;
-        let mut builder = tempfile::Builder::new();
-        #[cfg(unix)]
-        builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(mode));
-        #[cfg(not(unix))]
-        let _ = mode;
-        let mut file = builder.prefix(".kubepkg-").tempfile_in(directory)?;
-        file.as_file_mut().write_all(bytes)?;
-        file.as_file().sync_all()?;
-        Ok(file)
-    };
-    stage().map_err(FileError::writing(path))
+pub(crate) fn stage(path: &Path, bytes: &[u8], access: Access) -> Result<Staged, FileError> {
+    fs::create_dir_all(path.parent().unwrap_or(path))
+        .and_then(|()| Staged::new(path, bytes, access))
+        .map_err(FileError::writing(path))
 }
 
 /// Moves a staged file into place. A mistyped output path must not replace a device or a private key.
-pub(crate) fn commit(file: NamedTempFile, path: &Path) -> Result<(), FileError> {
+pub(crate) fn commit(file: Staged, path: &Path) -> Result<(), FileError> {
     let failed = FileError::writing(path);
-    if path.metadata().is_ok_and(|found| !found.is_file()) {
-        return Err(failed(io::Error::other("not a regular file")));
-    }
-    if read(path, 4096).is_ok_and(|old| old.starts_with(b"-----BEGIN PRIVATE KEY")) {
+    if path.is_file()
+        && read(path, 4096).is_ok_and(|old| old.starts_with(b"-----BEGIN PRIVATE KEY"))
+    {
         return Err(failed(io::Error::other("it holds a private key")));
     }
-    file.persist(path)
-        .map(drop)
-        .map_err(|error| failed(error.error))
+    file.replace().map_err(failed)
 }
 
 /// Replaces files in order, after all of them are on disk, so a full disk changes none.
 pub(crate) fn write_all(files: &[(PathBuf, impl AsRef<[u8]>)]) -> Result<(), FileError> {
     let staged = files
         .iter()
-        .map(|(path, bytes)| stage(path, bytes.as_ref(), PUBLIC));
+        .map(|(path, bytes)| stage(path, bytes.as_ref(), Access::Public));
     let staged = staged.collect::<Result<Vec<_>, _>>()?;
     staged
         .into_iter()
@@ -112,5 +95,5 @@ pub(crate) fn write_all(files: &[(PathBuf, impl AsRef<[u8]>)]) -> Result<(), Fil
 /// # Errors
 /// The file cannot be written. Its previous content is kept.
 pub fn write_file(path: &Path, bytes: &[u8]) -> Result<(), FileError> {
-    commit(stage(path, bytes, PUBLIC)?, path)
+    commit(stage(path, bytes, Access::Public)?, path)
 }

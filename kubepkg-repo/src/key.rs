@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use async_trait::async_trait;
 use kubepkg_api::Digest;
+use kubepkg_host::file::Access;
 use ring::signature::{ED25519, Ed25519KeyPair, KeyPair, UnparsedPublicKey};
 
 use crate::file::{self, FileError};
@@ -157,8 +158,8 @@ impl PrivateKey {
     /// Either file exists or cannot be written. Neither is created then.
     pub fn save(&self, prefix: &Path) -> Result<(PathBuf, PathBuf), KeyError> {
         let [private, public] = [".key", ".pub"].map(|suffix| file::with_suffix(prefix, suffix));
-        create(&private, &encode(PRIVATE_LABEL, &self.der), 0o600)?;
-        if let Err(error) = create(&public, &self.public.to_pem(), file::PUBLIC) {
+        create(&private, &encode(PRIVATE_LABEL, &self.der), Access::Private)?;
+        if let Err(error) = create(&public, &self.public.to_pem(), Access::Public) {
             std::fs::remove_file(&private).map_err(FileError::writing(&private))?;
             return Err(error);
         }
@@ -185,13 +186,13 @@ impl Signer for PrivateKey {
     }
 }
 
-fn create(path: &Path, text: &str, mode: u32) -> Result<(), KeyError> {
-    match file::stage(path, text.as_bytes(), mode)?.persist_noclobber(path) {
-        Ok(_) => Ok(()),
-        Err(failed) if failed.error.kind() == std::io::ErrorKind::AlreadyExists => {
+fn create(path: &Path, text: &str, access: Access) -> Result<(), KeyError> {
+    match file::stage(path, text.as_bytes(), access)?.create() {
+        Ok(()) => Ok(()),
+        Err(failed) if failed.kind() == std::io::ErrorKind::AlreadyExists => {
             Err(KeyError::Exists(path.to_owned()))
         }
-        Err(failed) => Err(FileError::writing(path)(failed.error).into()),
+        Err(failed) => Err(FileError::writing(path)(failed).into()),
     }
 }
 

@@ -7,12 +7,13 @@
 //! hashed again when it is read; a damaged one is removed and fetched anew. When the archives
 //! exceed the size limit, those not used for longest go first.
 
-use std::io::{self, Write as _};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
 use kubepkg_api::Digest;
+use kubepkg_host::file::{self, Access};
 use serde::{Deserialize, Serialize};
 
 use crate::digest_reader::{DigestClaim, DigestReader, Verified};
@@ -119,7 +120,7 @@ impl ArchiveCache {
     /// It can't be written.
     pub fn keep(&self, archive: &Verified) -> io::Result<()> {
         let path = self.archive_path(archive.digest());
-        write_aside(&path, archive.bytes())?;
+        file::replace(&path, archive.bytes(), Access::Private)?;
         self.shrink(&path)
     }
 
@@ -193,7 +194,11 @@ impl ArchiveCache {
             digest: digest.clone(),
         };
         let text = serde_json::to_vec_pretty(&record)?;
-        write_aside(&self.version_path(repository, name, version), &text)
+        file::replace(
+            &self.version_path(repository, name, version),
+            &text,
+            Access::Private,
+        )
     }
 
     fn version_path(&self, repository: &str, name: &str, version: &str) -> PathBuf {
@@ -226,8 +231,12 @@ impl ArchiveCache {
             validators: validators.clone(),
         };
         // A reader between the two sees a digest that doesn't fit, and fetches anew.
-        write_aside(&text_path, text.bytes())?;
-        write_aside(&record_path, &serde_json::to_vec_pretty(&record)?)
+        file::replace(&text_path, text.bytes(), Access::Private)?;
+        file::replace(
+            &record_path,
+            &serde_json::to_vec_pretty(&record)?,
+            Access::Private,
+        )
     }
 
     fn index_paths(&self, url: &str) -> (PathBuf, PathBuf) {
@@ -238,18 +247,6 @@ impl ArchiveCache {
             folder.join(format!("{}.json", key.hex())),
         )
     }
-}
-
-/// Writes beside the file, then renames.
-fn write_aside(path: &Path, content: &[u8]) -> io::Result<()> {
-    let folder = path.parent().unwrap_or_else(|| Path::new("."));
-    let mut file = tempfile::Builder::new()
-        .prefix(".part-")
-        .tempfile_in(folder)?;
-    file.write_all(content)?;
-    file.as_file().sync_data()?;
-    file.persist(path).map_err(|error| error.error)?;
-    Ok(())
 }
 
 #[cfg(test)]

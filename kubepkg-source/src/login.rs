@@ -11,6 +11,7 @@ use std::process::{Command, Stdio};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use kubepkg_host::file::{self, Access};
 use serde_json::{Map, Value, json};
 
 use crate::credentials::{Credential, DOCKER_HUB_KEY, DockerConfig, helper_name};
@@ -143,7 +144,7 @@ impl DockerConfig {
     }
 }
 
-/// Replaces the file by one that its owner alone can read; `tempfile` makes no other.
+/// Replaces the file by one that its owner alone can read.
 fn write_private(path: &Path, config: &Map<String, Value>) -> std::io::Result<()> {
     let folder = path.parent().unwrap_or_else(|| Path::new("."));
     std::fs::create_dir_all(folder)?;
@@ -153,14 +154,7 @@ fn write_private(path: &Path, config: &Map<String, Value>) -> std::io::Result<()
     serde::Serialize::serialize(config, &mut encoder)?;
     // A file that is a link stays one: the file that it leads to is replaced.
     let target = std::fs::canonicalize(path).unwrap_or_else(|_| path.to_path_buf());
-    let folder = target.parent().unwrap_or(folder);
-    let mut file = tempfile::Builder::new()
-        .prefix(".config-")
-        .tempfile_in(folder)?;
-    file.write_all(&text)?;
-    file.as_file().sync_data()?;
-    file.persist(target).map_err(|error| error.error)?;
-    Ok(())
+    file::replace(&target, &text, Access::Private)
 }
 
 /// The name that Docker's configuration has for a registry.

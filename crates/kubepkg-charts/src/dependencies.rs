@@ -19,10 +19,11 @@ use kubepkg_helm::{
     ArchiveTimes, Chart, ChartError, ChartLimits, Dependency, Lock, ResolveContext, ResolveError,
     SaveError, local_folder, lock_digest, lock_digest_v2, resolve,
 };
+use kubepkg_host::file::{self, Access};
 use kubepkg_resolve::{Constraint, Version};
 use kubepkg_source::{Charts, FetchError};
 
-use crate::pull::{ChartAddress, ProvenanceWish, PullError, PullOptions, pull, write_aside};
+use crate::pull::{ChartAddress, ProvenanceWish, PullError, PullOptions, pull};
 use crate::push::provenance_path;
 use crate::repositories::Repositories;
 
@@ -338,7 +339,7 @@ impl Project {
             let removed = place::replace(&self.folder, &archives, &local, &limits)?;
             if let Some(text) = &text {
                 let path = lock_path.clone();
-                write_aside(&lock_path, text.as_bytes())
+                file::replace(&lock_path, text.as_bytes(), Access::Public)
                     .map_err(|source| DependencyError::Io { path, source })?;
             }
             Ok(Brought {

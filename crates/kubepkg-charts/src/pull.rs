@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use kubepkg_api::{ChartRef, Digest};
 use kubepkg_helm::ChartLimits;
+use kubepkg_host::file::{self, Access};
 use kubepkg_resolve::Version;
 use kubepkg_source::{Charts, FetchError, FetchedChart, OciReference, ReferenceError};
 
@@ -204,9 +205,9 @@ impl Pulled {
         std::fs::create_dir_all(folder).map_err(io(folder))?;
         if let Some(text) = &self.provenance {
             let beside = provenance_path(&path);
-            write_aside(&beside, text).map_err(io(&beside))?;
+            file::replace(&beside, text, Access::Public).map_err(io(&beside))?;
         }
-        write_aside(&path, &self.archive).map_err(io(&path))?;
+        file::replace(&path, &self.archive, Access::Public).map_err(io(&path))?;
         Ok(path)
     }
 
@@ -220,25 +221,6 @@ impl Pulled {
             source,
         })
     }
-}
-
-/// Writes beside the file, then renames.
-pub(crate) fn write_aside(path: &Path, content: &[u8]) -> std::io::Result<()> {
-    use std::io::Write as _;
-    let folder = path.parent().unwrap_or_else(|| Path::new("."));
-    let mut file = tempfile::Builder::new()
-        .prefix(".part-")
-        .tempfile_in(folder)?;
-    file.write_all(content)?;
-    #[cfg(unix)]
-    {
-        use std::os::unix::fs::PermissionsExt as _;
-        // What Helm gives archives; the files aside begin with less.
-        let readable = std::fs::Permissions::from_mode(0o644);
-        file.as_file().set_permissions(readable)?;
-    }
-    file.persist(path).map_err(|error| error.error)?;
-    Ok(())
 }
 
 /// Pulls a chart into memory.

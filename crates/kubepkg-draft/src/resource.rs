@@ -27,11 +27,7 @@ pub(crate) fn items(value: &Value) -> &[Value] {
 
 /// An image reference without its tag and digest.
 pub(crate) fn image_name(image: &str) -> &str {
-    let tagged = image.split('@').next().unwrap_or_default();
-    tagged
-        .rsplit_once(':')
-        .filter(|(_, tag)| !tag.contains('/'))
-        .map_or(tagged, |(name, _)| name)
+    kubepkg_syntax::ImageRef::split(image).name
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]

@@ -2,6 +2,8 @@
 
 use std::net::IpAddr;
 
+use kubepkg_syntax::ImageRef;
+
 /// A check that explains why it rejects a text.
 pub(crate) type Syntax = fn(&str) -> Result<(), String>;
 
@@ -120,22 +122,8 @@ pub(crate) fn data_key(text: &str) -> Result<(), String> {
     )
 }
 
-/// Splits an image reference into its registry, if it names one, and the rest.
-pub(crate) fn split_registry(image: &str) -> (Option<&str>, &str) {
-    match image.split_once('/') {
-        Some((host, rest)) if host.contains(['.', ':']) || host == "localhost" => {
-            (Some(host), rest)
-        }
-        _ => (None, image),
-    }
-}
-
 /// An image reference with a digest, or with a tag other than `latest`.
 pub(crate) fn image(text: &str) -> Result<(), String> {
-    fn split(text: &str, at: char) -> (&str, Option<&str>) {
-        text.split_once(at)
-            .map_or((text, None), |(head, tail)| (head, Some(tail)))
-    }
     let is_tag =
         |tag: &str| tag.len() <= 128 && data_key(tag).is_ok() && !tag.starts_with(['.', '-']);
     let is_digest = |digest: &str| {
@@ -144,11 +132,15 @@ pub(crate) fn image(text: &str) -> Result<(), String> {
                 && hex.chars().all(|c| c.is_ascii_hexdigit())
         })
     };
-    let (host, rest) = split_registry(text);
-    let (rest, digest) = split(rest, '@');
-    let (repository, tag) = split(rest, ':');
-    let valid = host.is_none_or(|host| is_word(host, "-.:"))
-        && repository.split('/').all(|part| is_lower_word(part, "-_."))
+    let ImageRef {
+        registry,
+        path,
+        tag,
+        digest,
+        ..
+    } = ImageRef::split(text);
+    let valid = registry.is_none_or(|host| is_word(host, "-.:"))
+        && path.split('/').all(|part| is_lower_word(part, "-_."))
         && tag.is_none_or(is_tag)
         && digest.is_none_or(is_digest);
     let problem = match (tag, digest) {

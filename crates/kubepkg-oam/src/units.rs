@@ -75,7 +75,8 @@ fn scale(number: &str, unit: i128) -> Option<i128> {
     Some(digits.checked_mul(unit)?.checked_add(divisor - 1)? / divisor)
 }
 
-/// The nanoseconds of an unsigned duration in the units `ms`, `s`, `m` and `h`.
+/// The nanoseconds of an unsigned duration in the units `ms`, `s`, `m` and `h`. Unlike Go it rounds up, and the digests
+/// of compiled applications depend on the result.
 pub(crate) fn parse_duration(mut text: &str) -> Option<i128> {
     let mut total = 0_i64;
     loop {

@@ -4,7 +4,6 @@ use async_trait::async_trait;
 use kubepkg_source::tree::Tree;
 use serde::Deserialize;
 use tempfile::TempDir;
-use tokio::process::Command;
 
 use crate::disk::MAX_SOURCE_BYTES;
 use crate::plugin::{PluginCall, PluginError, SourceOutput, SourcePlugin};
@@ -116,16 +115,8 @@ impl<'a> Repository<'a> {
     }
 
     async fn git(&self, arguments: &[&str]) -> Result<Vec<u8>, ProcessError> {
-        let mut command = Command::new("git");
-        command
-            .args(arguments)
-            .current_dir(self.call.recipe_dir())
-            .env("GIT_DIR", self.directory.path())
-            .env("GIT_TERMINAL_PROMPT", "0")
-            .env("GIT_ALLOW_PROTOCOL", "file:git:http:https:ssh")
-            // Set when the build runs in a Git hook.
-            .env_remove("GIT_WORK_TREE")
-            .env_remove("GIT_INDEX_FILE");
+        let mut command = kubepkg_host::git::command(self.directory.path());
+        command.args(arguments).current_dir(self.call.recipe_dir());
         process::run(&mut command, &[], self.call.timeout, MAX_SOURCE_BYTES).await
     }
 }

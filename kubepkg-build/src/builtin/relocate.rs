@@ -55,7 +55,7 @@ impl StepPlugin for RelocateImages {
 
 impl Relocation {
     fn apply(&self, image: &str) -> Option<String> {
-        let image = image::qualify(image);
+        let image = kubepkg_syntax::ImageRef::split(image).qualified();
         let below = |prefix: &str| {
             let prefix = prefix.trim_end_matches('/');
             let ends_name = |rest: &str| {

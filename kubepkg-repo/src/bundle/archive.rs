@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use kubepkg_api::Digest;
+use kubepkg_host::file::{Access, Staged};
 use tar::{EntryType, Header};
-use tempfile::NamedTempFile;
 
 use super::error::{BundleError, invalid};
 use crate::file::{self, FileError};
@@ -183,7 +183,7 @@ impl Archive {
 /// A tar file under construction. It appears at its path only when it is finished.
 pub(super) struct ArchiveWriter<'a> {
     pub(super) path: &'a Path,
-    file: NamedTempFile,
+    file: Staged,
     end: u64,
 }
 
@@ -191,7 +191,7 @@ impl<'a> ArchiveWriter<'a> {
     pub(super) fn create(path: &'a Path) -> Result<Self, FileError> {
         Ok(Self {
             path,
-            file: file::stage(path, &[], file::PUBLIC)?,
+            file: file::stage(path, &[], Access::Public)?,
             end: 0,
         })
     }
@@ -203,7 +203,7 @@ impl<'a> ArchiveWriter<'a> {
             .set_path(name)
             .map_err(FileError::writing(self.path))?;
         header.set_entry_type(EntryType::Regular);
-        header.set_mode(file::PUBLIC);
+        header.set_mode(0o644);
         header.set_uid(0);
         header.set_gid(0);
         header.set_size(size);

@@ -169,6 +169,20 @@ const ROOMS: &[Room] = &[
         never: PURE,
     },
     Room {
+        name: "kubepkg-host",
+        floor: 0,
+        is: "atomic file writes and bounded subprocesses",
+        must_not: "need an async runtime",
+        never: PURE,
+    },
+    Room {
+        name: "kubepkg-syntax",
+        floor: 0,
+        is: "image references and Go durations",
+        must_not: "do I/O",
+        never: PURE,
+    },
+    Room {
         name: "kubepkg-yaml",
         floor: 0,
         is: "YAML as Kubernetes and Helm read and write it",

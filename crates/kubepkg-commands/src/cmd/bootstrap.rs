@@ -9,6 +9,7 @@ use kubepkg_helm::{
     ApplyError, Failure, FailureReason, Helm, HelmOptions, NamespaceSpec, OperationError,
     Preflight, ReleaseOptions, ReuseValues, UpgradeRequest, ValueSources, Values, Wait,
 };
+use kubepkg_syntax::ImageRef;
 use serde_json::{Value, json};
 
 use crate::args::Format;
@@ -63,11 +64,9 @@ pub(crate) struct Arguments {
 
 /// Splits an image reference into the chart's values, whose schema checks the parts.
 fn image(reference: &str) -> Result<Value, &'static str> {
-    let (name, digest) = reference.split_once('@').unwrap_or((reference, ""));
-    let (repository, tag) = name
-        .rsplit_once(':')
-        .filter(|(_, tag)| !tag.contains('/'))
-        .unwrap_or((name, ""));
+    let image = ImageRef::split(reference);
+    let [repository, tag, digest] =
+        [Some(image.name), image.tag, image.digest].map(Option::unwrap_or_default);
     if repository.contains("://") || (tag.is_empty() && digest.is_empty()) {
         return Err("expected HOST/PATH:TAG or HOST/PATH@sha256:DIGEST");
     }

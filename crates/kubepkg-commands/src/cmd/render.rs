@@ -1,10 +1,10 @@
 //! Commands that write packages for other delivery tools.
 
-use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use kubepkg_client::plan::Request;
 use kubepkg_client::render::{ArgoOptions, FluxOptions, Format, RenderError, Rendering};
+use kubepkg_host::file::{self, Access};
 use kubepkg_source::Charts;
 
 use crate::context::Context;
@@ -116,11 +116,7 @@ fn replace(path: &Path, text: &str) -> std::io::Result<()> {
         return std::fs::write(path, text);
     }
     let path = &path.canonicalize().unwrap_or_else(|_| path.to_owned());
-    let mut file = tempfile::Builder::new().make_in(path.parent().unwrap_or(path), |path| {
-        std::fs::File::create_new(path)
-    })?;
-    file.write_all(text.as_bytes())?;
-    Ok(file.persist(path).map(drop)?)
+    file::replace(path, text.as_bytes(), Access::Unchanged)
 }
 
 impl From<RenderError> for CliError {

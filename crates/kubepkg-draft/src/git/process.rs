@@ -1,36 +1,16 @@
 //! Runs `git` in a private bare repository.
 
-use std::fs::File;
-use std::io::{self, Read, Seek, Write};
-use std::process::{Child, Command};
-use std::time::{Duration, Instant};
-use std::{env, thread};
+use std::time::Duration;
+use std::{env, io};
 
+use kubepkg_host::git::{self, PROTOCOLS};
+use kubepkg_host::process::{self, Limits, ProcessError};
 use tempfile::TempDir;
 
 use super::credentials::Credentials;
 use crate::error::Error;
 
 const TIMEOUT: Duration = Duration::from_mins(5);
-const PROTOCOLS: &str = "file:git:http:https:ssh";
-/// Variables that a Git hook inherits and that would point `git` at the user's repository.
-const FOREIGN_VARIABLES: [&str; 6] = [
-    "GIT_WORK_TREE",
-    "GIT_INDEX_FILE",
-    "GIT_OBJECT_DIRECTORY",
-    "GIT_COMMON_DIR",
-    "GIT_NAMESPACE",
-    "GIT_QUARANTINE_PATH",
-];
-const SETTINGS: [&str; 7] = [
-    "core.hooksPath=/dev/null",
-    "core.ignoreCase=false",
-    "gc.autoDetach=false",
-    "http.lowSpeedLimit=1",
-    "http.lowSpeedTime=60",
-    "log.showSignature=false",
-    "push.followTags=false",
-];
 
 /// Checks that a repository URL can be used, and recorded in Kptfiles and status.
 ///
@@ -94,21 +74,24 @@ impl Git {
 
     /// Runs one command and returns its output.
     pub(super) fn run(&self, arguments: &[&str], input: &[u8]) -> Result<Vec<u8>, Error> {
-        let io = |source| Error::io(self.directory.path())(source);
-        let mut git = self.command();
+        let directory = self.directory.path();
+        let mut git = git::command(directory);
         let _secrets = self
             .credentials
-            .apply(&mut git, self.directory.path())
-            .map_err(io)?;
-        let [output, errors] = redirect(&mut git, input).map_err(io)?;
-        let child = git.args(arguments).spawn().map_err(Error::GitUnavailable)?;
-        let message = match wait(child).map_err(io)? {
-            Some(true) => return read(output).map_err(io),
-            Some(false) => String::from_utf8_lossy(&read(errors).map_err(io)?)
-                .split_whitespace()
-                .collect::<Vec<_>>()
-                .join(" "),
-            None => format!("timed out after {} s", TIMEOUT.as_secs()),
+            .apply(&mut git, directory)
+            .map_err(Error::io(directory))?;
+        // ssh may ask for the passphrase of a key.
+        let limits = Limits::new(TIMEOUT, u64::MAX).with_terminal();
+        let message = match process::run(git.args(arguments), input, limits) {
+            Ok(output) => return Ok(output),
+            Err(ProcessError::NotFound(_)) => {
+                return Err(Error::GitUnavailable(io::ErrorKind::NotFound.into()));
+            }
+            Err(ProcessError::Io(_, error)) => return Err(Error::GitUnavailable(error)),
+            Err(ProcessError::Exit(_, _, errors)) => {
+                errors.split_whitespace().collect::<Vec<_>>().join(" ")
+            }
+            Err(error) => error.to_string(),
         };
         Err(self.failure(arguments.first().copied().unwrap_or_default(), &message))
     }
@@ -120,57 +103,4 @@ impl Git {
             message: format!("{message:.1000}"),
         }
     }
-
-    fn command(&self) -> Command {
-        let mut git = Command::new("git");
-        for variable in FOREIGN_VARIABLES {
-            git.env_remove(variable);
-        }
-        git.env("GIT_DIR", self.directory.path())
-            .envs([
-                ("GIT_ALLOW_PROTOCOL", PROTOCOLS),
-                ("GIT_TERMINAL_PROMPT", "0"),
-                ("GIT_LITERAL_PATHSPECS", "1"),
-                ("LC_ALL", "C"),
-            ])
-            .args(SETTINGS.into_iter().flat_map(|setting| ["-c", setting]));
-        git
-    }
-}
-
-/// Connects the standard streams to files, which unlike pipes never block either side.
-fn redirect(git: &mut Command, input: &[u8]) -> io::Result<[File; 2]> {
-    let [mut source, output, errors] = [
-        tempfile::tempfile()?,
-        tempfile::tempfile()?,
-        tempfile::tempfile()?,
-    ];
-    source.write_all(input)?;
-    source.rewind()?;
-    git.stdin(source)
-        .stdout(output.try_clone()?)
-        .stderr(errors.try_clone()?);
-    Ok([output, errors])
-}
-
-fn read(mut file: File) -> io::Result<Vec<u8>> {
-    let mut content = Vec::new();
-    file.rewind()?;
-    file.read_to_end(&mut content)?;
-    Ok(content)
-}
-
-/// Whether the process succeeded; `None` if it was killed at the deadline.
-fn wait(mut child: Child) -> io::Result<Option<bool>> {
-    let started = Instant::now();
-    while started.elapsed() < TIMEOUT {
-        if let Some(status) = child.try_wait()? {
-            return Ok(Some(status.success()));
-        }
-        thread::sleep(
-            (started.elapsed() / 8).clamp(Duration::from_millis(1), Duration::from_millis(100)),
-        );
-    }
-    child.kill()?;
-    child.wait().map(|_| None)
 }

@@ -238,7 +238,9 @@ impl Checker<'_> {
                 Err(problem) => self.refuse(Class::Unclassified, path, problem),
             },
             Field::Repository => {
-                let host = syntax::split_registry(text).0.unwrap_or("docker.io");
+                let host = kubepkg_syntax::ImageRef::split(text)
+                    .registry
+                    .unwrap_or("docker.io");
                 self.require(path, policy.check_host(host, &format!("image {text:?}")));
             }
             Field::OperatorImage if value.has("image") || value.has("imageCatalogRef") => {

@@ -203,8 +203,10 @@ impl EnvironmentPolicy {
     pub fn check_url(&self, url: &str) -> Result<()> {
         let host = syntax::url_host(url).unwrap_or_default();
         // Registry clients read oci://team/app as a Docker Hub repository, whatever hosts exist.
-        let implicit =
-            url.starts_with("oci://") && syntax::split_registry(&format!("{host}/")).0.is_none();
+        let implicit = url.starts_with("oci://")
+            && kubepkg_syntax::ImageRef::split(&format!("{host}/"))
+                .registry
+                .is_none();
         self.check_host(
             if implicit { "" } else { &host },
             &format!("source at {host:?}"),

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use kubepkg_api::{DEFAULT_VARIANT, GoDuration};
+use kubepkg_host::file::{self, Access};
 use serde_json::json;
 
 use crate::args::{Format, positive};
@@ -74,19 +75,10 @@ fn same_name(versions: &[Tried]) -> Result<String, CliError> {
 
 /// Writes a file whole or not at all.
 fn write(path: &Path, text: &str) -> Result<(), CliError> {
-    use std::io::Write as _;
-    let failed = |source| CliError::WriteFile {
+    file::replace(path, text.as_bytes(), Access::Unchanged).map_err(|source| CliError::WriteFile {
         path: path.to_owned(),
         source,
-    };
-    let folder = path
-        .parent()
-        .filter(|folder| !folder.as_os_str().is_empty());
-    let folder = folder.unwrap_or(Path::new("."));
-    let mut draft = tempfile::NamedTempFile::new_in(folder).map_err(failed)?;
-    draft.write_all(text.as_bytes()).map_err(failed)?;
-    draft.persist(path).map_err(|error| failed(error.error))?;
-    Ok(())
+    })
 }
 
 fn show(name: &str, cases: &[Case], context: &mut Context) -> Result<(), CliError> {

@@ -6,8 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kubepkg_api::ChartRef;
+use kubepkg_backend::v2::{ApplyRequest, Backend, PrepareRequest, ReleaseRequest};
 use kubepkg_backend::{
-    Backend, ChartSource, Component, HelmBackend, HelmBackendOptions, Outcome, Placement, Target,
+    ChartSource, Component, HelmBackend, HelmBackendOptions, Outcome, Placement, Rollout, Target,
     UpgradeCrds,
 };
 use kubepkg_sandbox::{ApiOptions, ApiServer, ChartServer};
@@ -51,7 +52,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
             timeout: Duration::from_mins(1),
             keep_crds: true,
         },
-        chart_digest: backend.prepare(&chart).await?,
+        chart_digest: backend.prepare(PrepareRequest::new(&chart)).await?,
         chart,
         values: serde_json::Map::new(),
         labels: BTreeMap::new(),
@@ -59,10 +60,13 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         adopt: false,
         history: 10,
     };
+    let rollout = Rollout::standalone(&component.target);
     while let Outcome::Waiting {
         message,
         check_after,
-    } = backend.apply(&component).await?
+    } = backend
+        .apply(ApplyRequest::new(&rollout, &component))
+        .await?
     {
         println!("{message}");
         tokio::time::sleep(check_after).await;
@@ -70,8 +74,9 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!(
         "{}",
         backend
-            .status("hello", &component.target.placement)
+            .status(ReleaseRequest::new("hello", &component.target.placement))
             .await?
+            .state
             .message
     );
     Ok(())

@@ -23,7 +23,7 @@ pub struct Component {
     pub target: Target,
     /// Where its chart comes from.
     pub chart: ChartSource,
-    /// The digest that the chart must have: the one [`Backend::prepare`](crate::Backend::prepare) answered when the
+    /// The digest that the chart must have: the one [`Backend::prepare`](crate::v2::Backend::prepare) answered when the
     /// revision was recorded.
     pub chart_digest: Digest,
     /// The values, all layers merged.

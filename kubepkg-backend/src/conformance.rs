@@ -3,9 +3,9 @@
 //! Publish [`CHART`] where your backend can fetch it, create an empty namespace, and run the suite from a test:
 //!
 //! ```no_run
-//! # use kubepkg_backend::{Backend, conformance::{Suite, Violation}};
+//! # use kubepkg_backend::{v2::Backend, conformance::{Suite, Violation}};
 //! # async fn test<B: Backend>(client: kube::Client, chart: kubepkg_api::ChartRef, new_backend: fn() -> B) -> Result<(), Violation> {
-//! Suite::new(client, "conformance", chart).run(new_backend).await
+//! Suite::new(client, "conformance", chart).check(new_backend).await
 //! # }
 //! ```
 
@@ -16,11 +16,17 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kubepkg_api::{ChartRef, Digest};
 
+use crate::v2::{
+    ApplyRequest, Backend, PrepareRequest, PruneRequest, ReleaseRequest, ReleaseState,
+    ReleasesRequest, ResumeRequest, RollbackRequest, UninstallRequest,
+};
 use crate::{
-    Backend, BackendError, ChartSource, Component, Outcome, Phase, Placement, Target, UpgradeCrds,
+    BackendError, ChartSource, Component, Outcome, Phase, Placement, Pruned, Rollout, Target,
+    UpgradeCrds,
 };
 
 /// The files of the chart that the suite installs: one ConfigMap, which the API server rejects if `key` has a space.
+/// The value `extra` adds a second one, and `claim` a PersistentVolumeClaim that is never bound.
 pub const CHART: [(&str, &str); 2] = [
     (
         "Chart.yaml",
@@ -28,11 +34,36 @@ pub const CHART: [(&str, &str); 2] = [
     ),
     (
         "templates/config.yaml",
-        "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {{ .Release.Name }}\ndata:\n  {{ .Values.key }}: set\n",
+        "apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ .Release.Name }}
+data:
+  {{ .Values.key }}: set
+{{- if .Values.extra }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ .Release.Name }}-extra
+{{- end }}
+{{- if .Values.claim }}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ .Release.Name }}
+spec:
+  storageClassName: kubepkg-conformance
+  accessModes: [ReadWriteOnce]
+  resources: {requests: {storage: 1Mi}}
+{{- end }}
+",
     ),
 ];
 
 const NAME: &str = "conformance";
+const POLL: Duration = Duration::from_millis(500);
 
 /// A rule that a backend broke.
 #[derive(Debug, thiserror::Error)]
@@ -61,6 +92,9 @@ macro_rules! require {
         }
     }};
 }
+
+// Declared after the macro, which it uses.
+mod pruning;
 
 /// Takes one release through install, restart, upgrade, failure, rollback and removal, and checks the cluster each time.
 #[derive(Debug)]
@@ -101,23 +135,46 @@ impl Suite {
     ///
     /// # Errors
     /// The first rule that the backend breaks. The release is then left for inspection.
-    pub async fn run<B: Backend>(&self, new_backend: impl Fn() -> B) -> Result<(), Violation> {
+    pub async fn check<B: Backend>(&self, new_backend: impl Fn() -> B) -> Result<(), Violation> {
+        let digest = self.check_lifecycle(&new_backend).await?;
+        self.check_pruning(&new_backend(), &digest).await?;
+        self.check_volumes(&new_backend(), &digest).await
+    }
+
+    pub(crate) async fn check_lifecycle<B: Backend>(
+        &self,
+        new_backend: impl Fn() -> B,
+    ) -> Result<Digest, Violation> {
         let digest = &self.check_charts(&new_backend()).await?;
         let first = self.component(digest, 1, "first");
         require!(
             "an install must start",
-            new_backend().apply(&first).await,
+            apply(&new_backend(), &first).await,
             Ok(Outcome::Waiting { .. } | Outcome::Ready { .. })
         );
         let installed = self.deliver(&new_backend(), &first).await?;
         let backend = &new_backend();
-        require!("a repeated apply must give the same answer", backend.apply(&first).await, Ok(Outcome::Ready { revision }) if *revision == installed);
-        require!("releases must list the release", backend.releases(&first.target.uid).await, Ok(found) if *found == [self.placement.clone()]);
+        require!("a repeated apply must give the same answer", apply(backend, &first).await, Ok(Outcome::Ready { revision }) if *revision == installed);
+        require!("releases must list the release", backend.releases(ReleasesRequest::new(&first.target.uid)).await, Ok(found) if *found == [self.placement.clone()]);
+        let (rollout, later) = (&rollout(&first.target), &self.target(2));
+        require!(
+            "resume must not contradict apply",
+            backend
+                .resume(ResumeRequest::new(rollout, &first.target))
+                .await,
+            Ok(None | Some(Outcome::Ready { .. }))
+        );
+        require!(
+            "resume must start nothing",
+            backend.resume(ResumeRequest::new(rollout, later)).await,
+            Ok(None)
+        );
         self.check_ownership(backend, digest).await?;
         require!("an upgrade must have a higher revision", self.deliver(backend, &self.component(digest, 2, "second")).await?, revision if *revision > installed);
         self.check_failure(backend, digest).await?;
         self.check_rollback(backend, installed).await?;
-        self.check_removal(&new_backend()).await
+        self.check_removal(&new_backend(), 7).await?;
+        Ok(digest.clone())
     }
 
     async fn check_charts(&self, backend: &dyn Backend) -> Result<Digest, Violation> {
@@ -128,7 +185,7 @@ impl Suite {
         });
         require!(
             "prepare must refuse a chart that does not match its pin",
-            backend.prepare(&pinned).await,
+            backend.prepare(PrepareRequest::new(&pinned)).await,
             Err(BackendError::Chart { .. } | BackendError::Unsupported { .. })
         );
         if !backend.capabilities().trees {
@@ -138,20 +195,20 @@ impl Suite {
             };
             require!(
                 "prepare must report package trees as unsupported",
-                backend.prepare(&tree).await,
+                backend.prepare(PrepareRequest::new(&tree)).await,
                 Err(BackendError::Unsupported { .. })
             );
         }
         let mut changed = self.component(&other, 1, "changed");
         changed.target.uid.push_str("-changed");
         let digest = backend
-            .prepare(&changed.chart)
+            .prepare(PrepareRequest::new(&changed.chart))
             .await
             .map_err(|error| violation("prepare must fetch the chart", &error))?;
-        require!("a new release must be absent", backend.status(NAME, &self.placement).await, Ok(state) if state.phase == Phase::Absent);
+        require!("a new release must be absent", backend.status(ReleaseRequest::new(NAME, &self.placement)).await, Ok(ReleaseState { state, .. }) if state.phase == Phase::Absent);
         require!(
             "apply must enforce the recorded digest",
-            self.settle(backend, || backend.apply(&changed)).await,
+            self.settle(backend, || apply(backend, &changed)).await,
             Err(_) | Ok(Outcome::Failed { .. })
         );
         self.check_cluster("a refused chart must not be installed", &[])
@@ -167,15 +224,15 @@ impl Suite {
         let mut other = self.component(digest, 1, "other");
         other.target.package.push_str("-other");
         other.target.uid.push_str("-other");
-        require!("another package must see the release as foreign", backend.status(&other.target.package, &self.placement).await, Ok(state) if state.phase == Phase::Foreign);
+        require!("another package must see the release as foreign", backend.status(ReleaseRequest::new(&other.target.package, &self.placement)).await, Ok(ReleaseState { state, .. }) if state.phase == Phase::Foreign);
         require!(
             "another package must not upgrade the release",
-            backend.apply(&other).await,
+            apply(backend, &other).await,
             Err(BackendError::Foreign { .. })
         );
         require!(
             "another package must not remove the release",
-            backend.uninstall(&other.target).await,
+            uninstall(backend, &other.target).await,
             Err(BackendError::Foreign { .. })
         );
         self.check_cluster("a foreign release must stay as it is", &["first"])
@@ -185,7 +242,7 @@ impl Suite {
     async fn check_failure(&self, backend: &dyn Backend, digest: &Digest) -> Result<(), Violation> {
         let mut broken = self.component(digest, 3, "not valid");
         broken.target.timeout = self.failure_timeout;
-        require!("an invalid upgrade must fail with a message", self.settle(backend, || backend.apply(&broken)).await, Ok(Outcome::Failed { message, .. }) if !message.is_empty());
+        require!("an invalid upgrade must fail with a message", self.settle(backend, || apply(backend, &broken)).await, Ok(Outcome::Failed { message, .. }) if !message.is_empty());
         // The failure must not count against the fix, and a revision without changes must settle too.
         for revision in [4, 5] {
             self.deliver(backend, &self.component(digest, revision, "fixed"))
@@ -199,7 +256,7 @@ impl Suite {
         if !backend.capabilities().rollback {
             require!(
                 "rollback must be reported as unsupported",
-                backend.rollback(&target, to).await,
+                rollback(backend, &target, to).await,
                 Err(BackendError::Unsupported { .. })
             );
             return self
@@ -208,25 +265,31 @@ impl Suite {
         }
         require!(
             "rollback must refuse an unknown revision",
-            backend.rollback(&target, to + 1000).await,
+            rollback(backend, &target, to + 1000).await,
             Err(BackendError::RevisionGone { .. })
         );
         require!(
             "rollback must succeed",
-            self.settle(backend, || backend.rollback(&target, to)).await,
+            self.settle(backend, || rollback(backend, &target, to))
+                .await,
             Ok(Outcome::Ready { .. })
         );
         self.check_cluster("rollback must restore the values", &["first"])
             .await
     }
 
-    async fn check_removal(&self, backend: &dyn Backend) -> Result<(), Violation> {
-        let target = self.target(7);
+    async fn check_removal(&self, backend: &dyn Backend, revision: u64) -> Result<(), Violation> {
+        let target = self.target(revision);
         // Like the controller, this stops as soon as the release is absent.
         let remove = || async {
-            match backend.status(NAME, &self.placement).await?.phase {
+            match backend
+                .status(ReleaseRequest::new(NAME, &self.placement))
+                .await?
+                .state
+                .phase
+            {
                 Phase::Absent => Ok(Outcome::Gone),
-                _ => backend.uninstall(&target).await,
+                _ => uninstall(backend, &target).await,
             }
         };
         require!(
@@ -234,12 +297,13 @@ impl Suite {
             self.settle(backend, remove).await,
             Ok(Outcome::Gone)
         );
+        self.prune(backend, &removal(&target)).await?;
         require!(
             "a repeated uninstall must give the same answer",
-            backend.uninstall(&target).await,
+            uninstall(backend, &target).await,
             Ok(Outcome::Gone)
         );
-        require!("releases must be empty after removal", backend.releases(&target.uid).await, Ok(found) if found.is_empty());
+        require!("releases must be empty after removal", backend.releases(ReleasesRequest::new(&target.uid)).await, Ok(found) if found.is_empty());
         self.check_cluster("uninstall must delete the objects", &[])
             .await
     }
@@ -250,7 +314,7 @@ impl Suite {
         backend: &dyn Backend,
         component: &Component,
     ) -> Result<u64, Violation> {
-        let revision = match self.settle(backend, || backend.apply(component)).await {
+        let revision = match self.settle(backend, || apply(backend, component)).await {
             Ok(Outcome::Ready { revision }) => revision,
             other => {
                 return Err(violation(
@@ -259,13 +323,30 @@ impl Suite {
                 ));
             }
         };
+        self.prune(backend, &rollout(&component.target)).await?;
         self.check_cluster(
             "a ready release must have the new values",
             component.values["key"].as_str().as_slice(),
         )
         .await?;
-        require!("status must agree with apply", backend.status(NAME, &self.placement).await, Ok(state) if state.is_ready_at(revision));
+        require!("status must agree with apply", backend.status(ReleaseRequest::new(NAME, &self.placement)).await, Ok(ReleaseState { state, .. }) if state.is_ready_at(revision));
         Ok(revision)
+    }
+
+    /// Prunes until nothing is pending.
+    async fn prune(&self, backend: &dyn Backend, rollout: &Rollout) -> Result<Pruned, Violation> {
+        let started = tokio::time::Instant::now();
+        loop {
+            match backend.prune(PruneRequest::new(rollout)).await {
+                Ok(pruned) if pruned.pending.is_empty() => return Ok(pruned),
+                Ok(_) | Err(BackendError::Unavailable { .. })
+                    if started.elapsed() < self.timeout =>
+                {
+                    tokio::time::sleep(POLL).await;
+                }
+                other => return Err(violation("prune must finish", &other)),
+            }
+        }
     }
 
     async fn check_cluster(&self, rule: &'static str, expected: &[&str]) -> Result<(), Violation> {
@@ -285,10 +366,14 @@ impl Suite {
             let pause = match call().await {
                 late if started.elapsed() > self.timeout * 2 => return late,
                 Ok(Outcome::Waiting { check_after, .. }) => check_after,
-                Err(BackendError::Unavailable { .. }) => Duration::from_millis(500),
+                Err(BackendError::Unavailable { .. }) => POLL,
                 settled => return settled,
             };
-            let _ = tokio::time::timeout(pause, backend.changed(&self.placement)).await;
+            let _ = tokio::time::timeout(
+                pause,
+                backend.changed(ReleaseRequest::new(NAME, &self.placement)),
+            )
+            .await;
         }
     }
 
@@ -319,4 +404,47 @@ impl Suite {
             history: 20,
         }
     }
+}
+
+/// The rollout that the controller passes with a revision.
+fn rollout(target: &Target) -> Rollout {
+    Rollout {
+        standalone: false,
+        wanted: [target.placement.clone()].into(),
+        keep_volumes: true,
+        ..Rollout::standalone(target)
+    }
+}
+
+/// The rollout that the controller passes when the package is removed.
+fn removal(target: &Target) -> Rollout {
+    Rollout {
+        standalone: false,
+        removal: true,
+        previous: [target.placement.clone()].into(),
+        installed: [target.placement.clone()].into(),
+        ..Rollout::standalone(target)
+    }
+}
+
+async fn apply(backend: &dyn Backend, component: &Component) -> Result<Outcome, BackendError> {
+    backend
+        .apply(ApplyRequest::new(&rollout(&component.target), component))
+        .await
+}
+
+async fn rollback(
+    backend: &dyn Backend,
+    target: &Target,
+    to: u64,
+) -> Result<Outcome, BackendError> {
+    backend
+        .rollback(RollbackRequest::new(&rollout(target), target, to))
+        .await
+}
+
+async fn uninstall(backend: &dyn Backend, target: &Target) -> Result<Outcome, BackendError> {
+    backend
+        .uninstall(UninstallRequest::new(&removal(target), target))
+        .await
 }

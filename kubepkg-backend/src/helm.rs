@@ -56,9 +56,13 @@ use self::reads::SharedSecrets;
 pub use self::reads::with_shared_reads;
 use self::records::{Records, is_uninstalled, placement_of};
 use self::running::{Running, Slots};
+use crate::v2::{
+    ApplyRequest, Backend, CrdRequest, CrdSource, Crds, DriftRequest, PrepareRequest, PruneRequest,
+    ReleaseRequest, ReleaseState, ReleasesRequest, ResumeRequest, RollbackRequest,
+    UninstallRequest,
+};
 use crate::{
-    Backend, BackendError, Capabilities, ChartSource, Component, Drift, Feature, Outcome,
-    Placement, Pruned, Record, Rollout, State, Target,
+    BackendError, Capabilities, Drift, Feature, Outcome, Placement, Pruned, Record, Rollout, Target,
 };
 
 /// Field manager of CRDs that this backend applies from a chart's `crds/` on upgrades, and of the annotation that
@@ -226,7 +230,7 @@ impl HelmBackend {
             Next::Cancel => {
                 let mut old = match running.take() {
                     Some(running) => running.operation,
-                    None => self.resume(rollout, intent, heads).await?,
+                    None => self.resumed(rollout, intent, heads).await?,
                 };
                 let reason = format!(
                     "cancelled: revision {} of package {} is wanted now",
@@ -242,7 +246,7 @@ impl HelmBackend {
             }
             // A recorded plan includes its hooks, so skipping them takes a new one.
             Next::Resume if !(removes && rollout.skip_delete_hooks) => {
-                let operation = self.resume(rollout, intent, heads).await?;
+                let operation = self.resumed(rollout, intent, heads).await?;
                 *running = Some(Running::new(operation, intent));
                 self.advance(rollout, target, running).await.map(Some)
             }
@@ -364,7 +368,7 @@ impl HelmBackend {
         Ok(())
     }
 
-    async fn resume(
+    async fn resumed(
         &self,
         rollout: &Rollout,
         intent: &Intent<'_>,
@@ -399,30 +403,53 @@ impl Backend for HelmBackend {
         true
     }
 
-    async fn drift(
-        &self,
-        package: &str,
-        placement: &Placement,
-        correct: bool,
-    ) -> Result<Vec<Drift>, BackendError> {
-        drift::check(self, package, placement, correct).await
+    async fn prepare(&self, request: PrepareRequest<'_>) -> Result<Digest, BackendError> {
+        self.charts.prepare(request.chart).await
     }
 
-    async fn prepare(&self, chart: &ChartSource) -> Result<Digest, BackendError> {
-        self.charts.prepare(chart).await
-    }
-
-    async fn apply(&self, component: &Component) -> Result<Outcome, BackendError> {
-        self.apply_in(&Rollout::standalone(&component.target), component)
+    async fn apply(&self, request: ApplyRequest<'_>) -> Result<Outcome, BackendError> {
+        self.carry_on(request.rollout, Intent::Apply(request.component))
             .await
     }
 
-    async fn status(&self, package: &str, placement: &Placement) -> Result<State, BackendError> {
-        self.state(package, placement).await
+    async fn rollback(&self, request: RollbackRequest<'_>) -> Result<Outcome, BackendError> {
+        let RollbackRequest {
+            rollout,
+            target,
+            to,
+        } = request;
+        self.carry_on(rollout, Intent::Rollback { target, to })
+            .await
     }
 
-    async fn changed(&self, placement: &Placement) {
-        let slot = self.slots.of(placement);
+    async fn resume(&self, request: ResumeRequest<'_>) -> Result<Option<Outcome>, BackendError> {
+        let outcome = self
+            .carry_on(request.rollout, Intent::Resume(request.target))
+            .await?;
+        Ok(Some(outcome).filter(|outcome| *outcome != Outcome::Gone))
+    }
+
+    async fn uninstall(&self, request: UninstallRequest<'_>) -> Result<Outcome, BackendError> {
+        let UninstallRequest { rollout, target } = request;
+        if let Some(revision) = rollout.undo_adoptions_after {
+            let heads = self.records.heads(&target.placement).await?;
+            if let Some(before) = marks::adopted_after(&heads, &target.package, revision) {
+                return self.hand_back(rollout, target, before).await;
+            }
+        }
+        self.carry_on(rollout, Intent::Uninstall(target)).await
+    }
+
+    async fn prune(&self, request: PruneRequest<'_>) -> Result<Pruned, BackendError> {
+        prune::prune(&self.records, request.rollout).await
+    }
+
+    async fn status(&self, request: ReleaseRequest<'_>) -> Result<ReleaseState, BackendError> {
+        Ok(self.state(request.package, request.placement).await?.into())
+    }
+
+    async fn changed(&self, request: ReleaseRequest<'_>) {
+        let slot = self.slots.of(request.placement);
         let changes = {
             let running = slot.lock().await;
             let operation = running.as_ref().map(|running| &running.operation);
@@ -434,65 +461,16 @@ impl Backend for HelmBackend {
         }
     }
 
-    async fn releases(&self, uid: &str) -> Result<Vec<Placement>, BackendError> {
-        self.records.marked(uid).await
+    async fn releases(&self, request: ReleasesRequest<'_>) -> Result<Vec<Placement>, BackendError> {
+        self.records.marked(request.uid).await
     }
 
-    async fn rollback(&self, target: &Target, to: u64) -> Result<Outcome, BackendError> {
-        self.rollback_in(&Rollout::standalone(target), target, to)
-            .await
+    async fn records(&self, request: ReleaseRequest<'_>) -> Result<Vec<Record>, BackendError> {
+        self.finished(request.package, request.placement).await
     }
 
-    async fn uninstall(&self, target: &Target) -> Result<Outcome, BackendError> {
-        self.uninstall_in(&Rollout::standalone(target), target)
-            .await
-    }
-
-    async fn apply_in(
-        &self,
-        rollout: &Rollout,
-        component: &Component,
-    ) -> Result<Outcome, BackendError> {
-        self.carry_on(rollout, Intent::Apply(component)).await
-    }
-
-    async fn rollback_in(
-        &self,
-        rollout: &Rollout,
-        target: &Target,
-        to: u64,
-    ) -> Result<Outcome, BackendError> {
-        self.carry_on(rollout, Intent::Rollback { target, to })
-            .await
-    }
-
-    async fn uninstall_in(
-        &self,
-        rollout: &Rollout,
-        target: &Target,
-    ) -> Result<Outcome, BackendError> {
-        if let Some(revision) = rollout.undo_adoptions_after {
-            let heads = self.records.heads(&target.placement).await?;
-            if let Some(before) = marks::adopted_after(&heads, &target.package, revision) {
-                return self.hand_back(rollout, target, before).await;
-            }
-        }
-        self.carry_on(rollout, Intent::Uninstall(target)).await
-    }
-
-    async fn prune(&self, rollout: &Rollout) -> Result<Pruned, BackendError> {
-        prune::prune(&self.records, rollout).await
-    }
-
-    async fn records(
-        &self,
-        package: &str,
-        placement: &Placement,
-    ) -> Result<Vec<Record>, BackendError> {
-        self.finished(package, placement).await
-    }
-
-    async fn objects(&self, placement: &Placement) -> Result<Vec<Value>, BackendError> {
+    async fn objects(&self, request: ReleaseRequest<'_>) -> Result<Vec<Value>, BackendError> {
+        let ReleaseRequest { placement, .. } = request;
         let release = self
             .helm
             .status(&placement.namespace, &placement.release)
@@ -502,17 +480,22 @@ impl Backend for HelmBackend {
         Ok(objects.into_iter().map(|(_, object)| object).collect())
     }
 
-    async fn crds(&self, component: &Component) -> Result<Vec<Value>, BackendError> {
-        self.rendered_crds(component).await
+    async fn drift(&self, request: DriftRequest<'_>) -> Result<Vec<Drift>, BackendError> {
+        drift::check(self, request.package, request.placement, request.correct).await
     }
 
-    async fn recorded_crds(
-        &self,
-        placement: &Placement,
-        revision: u64,
-    ) -> Result<Vec<Value>, BackendError> {
-        let manifest = self.records.manifest(placement, revision).await?;
-        self.crds_in(placement, &manifest, true).await
+    async fn crds(&self, request: CrdRequest<'_>) -> Result<Crds, BackendError> {
+        let written = match request.source {
+            CrdSource::Chart(request) => self.rendered_crds(request.component).await?,
+            CrdSource::Record(placement, revision) => {
+                let manifest = self.records.manifest(placement, revision).await?;
+                self.crds_in(placement, &manifest, true).await?
+            }
+        };
+        Ok(Crds {
+            written,
+            ..Crds::default()
+        })
     }
 }
 

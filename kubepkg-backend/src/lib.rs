@@ -1,8 +1,8 @@
 #![doc = include_str!("../README.md")]
 #![deny(missing_docs)]
 
-mod backend;
 mod change;
+mod compat;
 mod component;
 #[cfg(feature = "conformance")]
 pub mod conformance;
@@ -13,9 +13,12 @@ pub mod gitops;
 mod helm;
 mod redact;
 mod rollout;
+mod state;
+pub mod v2;
 
-pub use backend::{Backend, Capabilities, Feature, Outcome, Phase, Record, State};
 pub use change::{Drift, FieldChange, ObjectAction, ObjectChange};
+#[expect(deprecated, reason = "released items keep their paths")]
+pub use compat::{Backend, adapt, adapt_back};
 pub use component::{
     ChartSource, Component, ComposedChart, InvalidChartSource, Placement, Target, UpgradeCrds,
 };
@@ -26,3 +29,4 @@ pub use helm::werf;
 pub use helm::{HelmBackend, HelmBackendOptions, load_chart, with_shared_reads};
 pub use redact::Redactor;
 pub use rollout::{Pruned, Rollout};
+pub use state::{Capabilities, Feature, Outcome, Phase, Record, State};

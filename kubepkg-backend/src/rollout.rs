@@ -1,6 +1,6 @@
 //! The package-wide context of a backend call. A package owns its objects, whichever release renders them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{Placement, Redactor, Target};
 
@@ -13,6 +13,8 @@ pub struct Rollout {
     pub package: String,
     /// The UID of the Package object.
     pub uid: String,
+    /// The API group of the Package, which tells it from a namesake of another operator; empty if unknown.
+    pub group: String,
     /// The releases that the package has afterwards.
     pub wanted: BTreeSet<Placement>,
     /// The wanted releases that are already applied. Their objects cannot be taken over.
@@ -31,7 +33,7 @@ pub struct Rollout {
     pub standalone: bool,
     /// Jobs are ready only once they are complete.
     pub wait_for_jobs: bool,
-    /// Delete no PersistentVolumeClaim or PersistentVolume.
+    /// Delete no PersistentVolumeClaim or PersistentVolume, also not through its owner or its namespace.
     pub keep_volumes: bool,
     /// Delete nothing that existed before the package took it over.
     pub keep_adopted: bool,
@@ -47,6 +49,23 @@ pub struct Rollout {
     pub patches: Vec<kubepkg_api::settings::ObjectPatch>,
     /// The values that must not be logged.
     pub secrets: Redactor,
+    /// The version of the package that is being applied or restored, for the release records.
+    pub version: String,
+    /// The last [`Pruned::retained`].
+    pub retained: Vec<String>,
+    /// The last [`Pruned::deferred`].
+    pub deferred: Vec<String>,
+    /// The packages that this one requires or is required by. It takes over objects that they no longer render.
+    pub related: BTreeSet<String>,
+    /// The related packages that have a change pending or in progress. This one also takes over objects that they
+    /// still render, and defers its deletions, because they may be about to render the objects.
+    pub moving: BTreeSet<String>,
+    /// In a rollback, the backend revision that each wanted release returns to.
+    pub restores: BTreeMap<Placement, u64>,
+    /// The names of the CRDs that a rollback leaves as they are.
+    pub spared_crds: BTreeSet<String>,
+    /// Backend revisions of the release being written that the history limit must not remove.
+    pub protected: BTreeSet<u64>,
 }
 
 impl Rollout {
@@ -62,7 +81,7 @@ impl Rollout {
     }
 }
 
-/// The result of [`Backend::prune`](crate::Backend::prune).
+/// The result of [`Backend::prune`](crate::v2::Backend::prune).
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Pruned {
@@ -70,4 +89,9 @@ pub struct Pruned {
     pub pending: Vec<String>,
     /// Objects that stay, or may stay, although the package no longer has them, each with the reason.
     pub left_behind: Vec<String>,
+    /// All volumes that the package keeps but no longer renders, sorted, as `Kind namespace/name`. Complete once the
+    /// releases that are not wanted are uninstalled.
+    pub retained: Vec<String>,
+    /// Objects that a package in [`Rollout::moving`] may still take over. Prune again when none is moving.
+    pub deferred: Vec<String>,
 }

@@ -1,4 +1,5 @@
 //! The real delivery tools and their CRDs on a real API server. Run with `cargo xtask peers`.
+#![expect(deprecated, reason = "these tests also cover the released trait")]
 #![cfg(test)]
 
 #[path = "it/backends/scripted.rs"]
@@ -184,7 +185,7 @@ async fn flux_conforms() {
         start("KUBEPKG_HELM_CONTROLLER", &[]),
     ];
     for repository in [site.server.registry_url(), site.server.repository_url()] {
-        site.suite(repository).run(|| site.flux()).await.unwrap();
+        site.suite(repository).check(|| site.flux()).await.unwrap();
     }
     keeps_crds(&site, &site.flux()).await;
     applies_patches(&site, &site.flux()).await;
@@ -285,7 +286,7 @@ async fn argo_conforms() {
         ),
     ];
     site.suite(site.server.registry_url())
-        .run(|| site.argo())
+        .check(|| site.argo())
         .await
         .unwrap();
     keeps_crds(&site, &site.argo()).await;
@@ -297,7 +298,7 @@ async fn nelm_conforms() {
     let site = Site::on(plane).await;
     let backend = || site.werf(&path("KUBEPKG_NELM"), plane.kubeconfig().as_ref());
     site.suite(site.server.registry_url())
-        .run(backend)
+        .check(backend)
         .await
         .unwrap();
     keeps_crds(&site, &backend()).await;

@@ -42,7 +42,7 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ObjectReference;
 use kube::{Api, Client, Resource, ResourceExt};
 use kubepkg_api::{ApiGroup, Package, PackageRevision};
-use kubepkg_backend::Backend;
+use kubepkg_backend::v2::Backend;
 
 pub use decide::{Action, Decision, decide};
 pub use desired::{ConfigurationError, Desired, DesiredComponent, desired};
@@ -207,8 +207,27 @@ impl Error {
 }
 
 impl Context {
-    /// What the controller of packages in `group` works with.
+    /// Like [`with_backend`](Self::with_backend), for the deprecated backend trait.
+    #[deprecated(note = "use `Context::with_backend`")]
+    #[expect(deprecated, reason = "it takes the deprecated trait")]
     pub fn new(
+        client: Client,
+        group: ApiGroup,
+        backend: Arc<dyn kubepkg_backend::Backend>,
+        settings: Settings,
+        telemetry: Arc<dyn Telemetry>,
+    ) -> Self {
+        Self::with_backend(
+            client,
+            group,
+            kubepkg_backend::adapt(backend),
+            settings,
+            telemetry,
+        )
+    }
+
+    /// What the controller of packages in `group` works with.
+    pub fn with_backend(
         client: Client,
         group: ApiGroup,
         backend: Arc<dyn Backend>,

@@ -7,7 +7,8 @@ use std::sync::Arc;
 use kube::ResourceExt as _;
 use kubepkg_api::extended::Package;
 use kubepkg_api::{Kind as _, PackageSource, chain};
-use kubepkg_backend::{Backend as _, HelmBackend, HelmBackendOptions, ObjectChange};
+use kubepkg_backend::v2::Backend as _;
+use kubepkg_backend::{HelmBackend, HelmBackendOptions, ObjectChange};
 use kubepkg_controller::package::{Context, NoTelemetry, Preview, Settings, preview};
 use kubepkg_source::{Charts, SourceError, SourceOptions};
 use serde::Serialize;
@@ -62,7 +63,7 @@ impl<'a> Previewer<'a> {
             HelmBackendOptions::default(),
         ));
         let settings = Settings::new(backend.capabilities());
-        let context = Context::new(
+        let context = Context::with_backend(
             cluster.client(),
             cluster.group().clone(),
             backend.clone(),

@@ -1,25 +1,21 @@
 //! The backends that an operator can be started with, by name.
 //!
-//! A distribution adds its own with [`Backends::add`]; the operator knows none by name outside this registry.
+//! A distribution adds its own with [`Backends::insert`]; the operator knows none by name outside this registry.
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use kube::Client;
 use kubepkg_backend::gitops::{ArgoBackend, ArgoOptions, FluxBackend, FluxOptions};
+use kubepkg_backend::v2::Backend;
 use kubepkg_backend::werf::{WerfBackend, WerfOptions};
-use kubepkg_backend::{Backend, HelmBackend, HelmBackendOptions};
+use kubepkg_backend::{HelmBackend, HelmBackendOptions};
 use kubepkg_source::Charts;
 
 use crate::error::{RunError, SetupError, UnknownBackend};
 use crate::flags::Flags;
 use crate::platform_flags::PlatformFlags;
-use crate::sources;
-
-/// Makes a backend of a client and the operator's flags.
-pub type Factory =
-    Box<dyn Fn(Client, &Flags) -> Result<Arc<dyn Backend>, SetupError> + Send + Sync>;
 
 type ContextFactory =
     Arc<dyn Fn(&BackendContext<'_>) -> Result<Arc<dyn Backend>, SetupError> + Send + Sync>;
@@ -35,10 +31,13 @@ pub struct BackendContext<'a> {
     pub(crate) platform: &'a PlatformFlags,
 }
 
-struct Entry {
-    standalone: Factory,
-    /// Preferred inside an operator.
-    shared: Option<ContextFactory>,
+pub(crate) struct Entry {
+    pub(crate) factory: ContextFactory,
+    #[expect(
+        deprecated,
+        reason = "`Backends::get` returns a reference, so the entry owns it"
+    )]
+    pub(crate) lent: OnceLock<crate::Factory>,
 }
 
 /// The available backends.
@@ -55,72 +54,56 @@ impl Backends {
     /// The backends of the reference operator: `helm`, `werf`, `flux` and `argo`.
     pub fn standard() -> Self {
         let mut all = Self::default();
-        all.register("helm", Arc::new(|context| Ok(Arc::new(helm(context)))));
-        all.register("werf", Arc::new(|context| Ok(Arc::new(werf(context)))));
-        all.register("flux", Arc::new(|context| Ok(Arc::new(flux(context)))));
-        all.register("argo", Arc::new(|context| Ok(Arc::new(argo(context)))));
+        all.insert("helm", |context| Ok(Arc::new(helm(context))));
+        all.insert("werf", |context| Ok(Arc::new(werf(context))));
+        all.insert("flux", |context| Ok(Arc::new(flux(context))));
+        all.insert("argo", |context| Ok(Arc::new(argo(context))));
         all
     }
 
     /// Adds a backend, or replaces the one of that name.
-    pub fn add(&mut self, name: &str, factory: Factory) {
+    pub fn insert(
+        &mut self,
+        name: &str,
+        factory: impl Fn(&BackendContext<'_>) -> Result<Arc<dyn Backend>, SetupError>
+        + Send
+        + Sync
+        + 'static,
+    ) {
         self.0.insert(
             name.to_owned(),
             Entry {
-                standalone: factory,
-                shared: None,
+                factory: Arc::new(factory),
+                lent: OnceLock::new(),
             },
         );
-    }
-
-    pub(crate) fn register(&mut self, name: &str, factory: ContextFactory) {
-        let shared = Some(Arc::clone(&factory));
-        let standalone: Factory = Box::new(move |client, flags| {
-            let (flags, platform) = (
-                &sources::with_default_cache(flags),
-                &PlatformFlags::default(),
-            );
-            let charts = sources::charts(&client, flags, platform)?;
-            factory(&BackendContext {
-                client,
-                flags,
-                charts,
-                platform,
-            })
-        });
-        self.0.insert(name.to_owned(), Entry { standalone, shared });
     }
 
     pub(crate) fn names(&self) -> Vec<String> {
         self.0.keys().cloned().collect()
     }
 
-    /// Creates the backend that the flags name.
-    pub(crate) fn create(
-        &self,
-        context: &BackendContext<'_>,
-    ) -> Result<Arc<dyn Backend>, RunError> {
-        let name = context.flags.backend.clone();
-        let backend = match self.0.get(&name).and_then(|entry| entry.shared.as_ref()) {
-            Some(factory) => factory(context),
-            None => self.get(&name)?(context.client.clone(), context.flags),
-        };
-        backend.map_err(|source| RunError::Backend { name, source })
-    }
-
-    /// The factory of this name.
+    /// Creates the backend of this name, for example to wrap it.
     ///
     /// # Errors
     ///
-    /// [`UnknownBackend`] with the names there are.
-    pub fn get(&self, name: &str) -> Result<&Factory, UnknownBackend> {
-        self.0
-            .get(name)
-            .map(|entry| &entry.standalone)
-            .ok_or_else(|| UnknownBackend {
-                name: name.to_owned(),
-                known: self.names(),
-            })
+    /// The name is unknown, or the backend's factory failed.
+    pub fn create(
+        &self,
+        name: &str,
+        context: &BackendContext<'_>,
+    ) -> Result<Arc<dyn Backend>, RunError> {
+        (self.entry(name)?.factory)(context).map_err(|source| RunError::Backend {
+            name: name.to_owned(),
+            source,
+        })
+    }
+
+    pub(crate) fn entry(&self, name: &str) -> Result<&Entry, UnknownBackend> {
+        self.0.get(name).ok_or_else(|| UnknownBackend {
+            name: name.to_owned(),
+            known: self.names(),
+        })
     }
 }
 

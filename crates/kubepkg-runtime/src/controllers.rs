@@ -39,12 +39,15 @@ impl Controllers {
     ) -> Result<Self, RunError> {
         let (group, platform) = (&flags.api_group, &extensions.flags);
         let charts = sources::charts(client, flags, platform).map_err(RunError::Sources)?;
-        let backend = backends.create(&BackendContext {
-            client: client.clone(),
-            flags,
-            charts: Arc::clone(&charts),
-            platform,
-        })?;
+        let backend = backends.create(
+            &flags.backend,
+            &BackendContext {
+                client: client.clone(),
+                flags,
+                charts: Arc::clone(&charts),
+                platform,
+            },
+        )?;
         let profile = platform.profile(&*backend);
         let settings = Settings {
             retry_backoff: positive("retry-backoff", flags.retry_backoff)?,
@@ -58,7 +61,7 @@ impl Controllers {
             async move { stopped.changed().await.unwrap_or_default() }
         };
         let (selections, loader) = (Selections::default(), extensions.loader(charts.remote()));
-        let packages = package::Context::new(
+        let packages = package::Context::with_backend(
             client.clone(),
             group.clone(),
             backend,

@@ -3,6 +3,7 @@
 
 mod backends;
 mod command;
+mod compat;
 mod controllers;
 mod error;
 mod flags;
@@ -17,7 +18,9 @@ mod serve;
 mod sources;
 mod startup;
 
-pub use backends::{BackendContext, Backends, Factory};
+pub use backends::{BackendContext, Backends};
+#[expect(deprecated, reason = "released items keep their paths")]
+pub use compat::Factory;
 pub use error::{RunError, SetupError, UnknownBackend};
 pub use flags::{Bind, Flags, NotPositive};
 pub use leader::{Candidate, Timing};

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use kube::Client;
 use kubepkg_api::extended::RepositorySpec;
 use kubepkg_api::{ApiGroup, chain};
-use kubepkg_backend::Backend;
+use kubepkg_backend::v2::Backend;
 use kubepkg_repo::{Admission, Transports};
 
 use crate::backends::{BackendContext, Backends};
@@ -66,17 +66,7 @@ impl Operator {
     }
 
     /// Adds a backend that `--backend` can name, or replaces one.
-    pub fn backend(
-        mut self,
-        name: &str,
-        factory: impl Fn(Client, &Flags) -> Result<Arc<dyn Backend>, SetupError> + Send + Sync + 'static,
-    ) -> Self {
-        self.options.backends.add(name, Box::new(factory));
-        self
-    }
-
-    /// Like [`backend`](Self::backend), for one that fetches charts with the operator's cache, mirror and logins.
-    pub fn fetching_backend(
+    pub fn with_backend(
         mut self,
         name: &str,
         factory: impl Fn(&BackendContext<'_>) -> Result<Arc<dyn Backend>, SetupError>
@@ -84,7 +74,7 @@ impl Operator {
         + Sync
         + 'static,
     ) -> Self {
-        self.options.backends.register(name, Arc::new(factory));
+        self.options.backends.insert(name, factory);
         self
     }
 

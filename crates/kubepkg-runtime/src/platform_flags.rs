@@ -53,7 +53,7 @@ pub(crate) struct PlatformFlags {
 }
 
 impl PlatformFlags {
-    pub(crate) fn profile(&self, backend: &dyn kubepkg_backend::Backend) -> OperatorProfile {
+    pub(crate) fn profile(&self, backend: &dyn kubepkg_backend::v2::Backend) -> OperatorProfile {
         let (mut profile, capabilities) = (OperatorProfile::default(), backend.capabilities());
         backend.name().clone_into(&mut profile.backend);
         (profile.rollback, profile.trees) = (capabilities.rollback, capabilities.trees);

@@ -12,9 +12,14 @@ use super::handoff::{CAPABILITIES, Handoff, Kind, reference};
 use super::owned::{self, ADOPT_HINT, Progress, items, text};
 use super::release::{ArgoOptions, application_name};
 use crate::error::request_failed;
+use crate::v2::{
+    ApplyRequest, Backend, CrdRequest, Crds, DriftRequest, PrepareRequest, PruneRequest,
+    ReleaseRequest, ReleaseState, ReleasesRequest, ResumeRequest, RollbackRequest,
+    UninstallRequest,
+};
 use crate::{
-    Backend, BackendError, Capabilities, ChartSource, Component, HelmBackend, HelmBackendOptions,
-    Outcome, Placement, Record, Rollout, State, Target,
+    BackendError, Capabilities, Component, Drift, Feature, HelmBackend, HelmBackendOptions,
+    Outcome, Placement, Pruned, Record, Target,
 };
 
 type Crd =
@@ -178,7 +183,12 @@ impl Backend for ArgoBackend {
         CAPABILITIES
     }
 
-    async fn prepare(&self, chart: &ChartSource) -> Result<Digest, BackendError> {
+    fn supports(&self, _: Feature) -> bool {
+        false
+    }
+
+    async fn prepare(&self, request: PrepareRequest<'_>) -> Result<Digest, BackendError> {
+        let PrepareRequest { chart } = request;
         let chart = self.handoff.published(chart)?;
         if !chart.digest.is_empty()
             && matches!(
@@ -191,7 +201,8 @@ impl Backend for ArgoBackend {
         self.handoff.prepare(chart, "Argo CD", &[APPLICATION]).await
     }
 
-    async fn apply(&self, component: &Component) -> Result<Outcome, BackendError> {
+    async fn apply(&self, request: ApplyRequest<'_>) -> Result<Outcome, BackendError> {
+        let ApplyRequest { component, .. } = request;
         let target = &component.target;
         let live = self.application(&target.placement).await?;
         live.iter()
@@ -213,34 +224,21 @@ impl Backend for ArgoBackend {
         Ok(owned::outcome(&application, progress(&application), target))
     }
 
-    async fn status(&self, package: &str, placement: &Placement) -> Result<State, BackendError> {
-        Ok(owned::state(
-            self.application(placement).await?.as_ref(),
-            package,
-            progress,
-        ))
-    }
-
-    async fn releases(&self, uid: &str) -> Result<Vec<Placement>, BackendError> {
-        self.handoff
-            .placements(&[APPLICATION], &self.options.namespace, uid)
-            .await
-    }
-
-    async fn rollback(&self, _: &Target, _: u64) -> Result<Outcome, BackendError> {
+    async fn rollback(&self, _: RollbackRequest<'_>) -> Result<Outcome, BackendError> {
         Err(self.handoff.unsupported("roll back"))
     }
 
-    async fn uninstall(&self, target: &Target) -> Result<Outcome, BackendError> {
-        self.uninstall_in(&Rollout::standalone(target), target)
-            .await
+    async fn resume(&self, request: ResumeRequest<'_>) -> Result<Option<Outcome>, BackendError> {
+        let target = request.target;
+        let live = self
+            .application(&target.placement)
+            .await?
+            .filter(|live| owned::is_for(live, target));
+        Ok(live.map(|live| owned::outcome(&live, progress(&live), target)))
     }
 
-    async fn uninstall_in(
-        &self,
-        rollout: &Rollout,
-        target: &Target,
-    ) -> Result<Outcome, BackendError> {
+    async fn uninstall(&self, request: UninstallRequest<'_>) -> Result<Outcome, BackendError> {
+        let UninstallRequest { rollout, target } = request;
         let Some(live) = self.application(&target.placement).await? else {
             return Ok(Outcome::Gone);
         };
@@ -252,6 +250,7 @@ impl Backend for ArgoBackend {
                 .await
                 .map(|_| Outcome::Gone);
         }
+        self.handoff.check_volumes(rollout)?;
         if rollout.skip_delete_hooks {
             return Err(self.handoff.unsupported("skip delete hooks"));
         }
@@ -259,22 +258,53 @@ impl Backend for ArgoBackend {
         Ok(owned::deleting(&live))
     }
 
-    async fn records(
-        &self,
-        package: &str,
-        placement: &Placement,
-    ) -> Result<Vec<Record>, BackendError> {
-        Ok(owned::records(&self.status(package, placement).await?))
+    async fn prune(&self, _: PruneRequest<'_>) -> Result<Pruned, BackendError> {
+        Ok(Pruned::default())
     }
 
-    async fn objects(&self, placement: &Placement) -> Result<Vec<Value>, BackendError> {
-        let live = self.application(placement).await?.unwrap_or_default();
+    async fn status(&self, request: ReleaseRequest<'_>) -> Result<ReleaseState, BackendError> {
+        let ReleaseRequest { package, placement } = request;
+        Ok(owned::state(
+            self.application(placement).await?.as_ref(),
+            package,
+            progress,
+        )
+        .into())
+    }
+
+    async fn changed(&self, _: ReleaseRequest<'_>) {
+        std::future::pending::<()>().await;
+    }
+
+    async fn releases(&self, request: ReleasesRequest<'_>) -> Result<Vec<Placement>, BackendError> {
+        self.handoff
+            .placements(&[APPLICATION], &self.options.namespace, request.uid)
+            .await
+    }
+
+    async fn records(&self, request: ReleaseRequest<'_>) -> Result<Vec<Record>, BackendError> {
+        Ok(owned::records(&self.status(request).await?.state))
+    }
+
+    async fn objects(&self, request: ReleaseRequest<'_>) -> Result<Vec<Value>, BackendError> {
+        let live = self
+            .application(request.placement)
+            .await?
+            .unwrap_or_default();
         let object = |resource: &Value| {
             reference(
                 ["group", "version", "kind", "namespace", "name"].map(|key| text(&resource[key])),
             )
         };
         Ok(items(&live["status"]["resources"]).map(object).collect())
+    }
+
+    async fn drift(&self, _: DriftRequest<'_>) -> Result<Vec<Drift>, BackendError> {
+        Err(self.handoff.unsupported("detect drift"))
+    }
+
+    async fn crds(&self, _: CrdRequest<'_>) -> Result<Crds, BackendError> {
+        Ok(Crds::default())
     }
 }
 

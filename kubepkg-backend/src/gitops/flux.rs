@@ -11,9 +11,14 @@ use serde_json::Value;
 use super::handoff::{CAPABILITIES, Handoff, Kind, reference};
 use super::owned::{self, Progress, describe, items, text};
 use super::release::FluxOptions;
+use crate::v2::{
+    ApplyRequest, Backend, CrdRequest, Crds, DriftRequest, PrepareRequest, PruneRequest,
+    ReleaseRequest, ReleaseState, ReleasesRequest, ResumeRequest, RollbackRequest,
+    UninstallRequest,
+};
 use crate::{
-    Backend, BackendError, Capabilities, ChartSource, Component, Feature, Outcome, Placement,
-    Record, Rollout, State, Target,
+    BackendError, Capabilities, Component, Drift, Feature, Outcome, Placement, Pruned, Record,
+    Rollout, Target,
 };
 
 const RELEASE: Kind = Kind {
@@ -214,26 +219,18 @@ impl Backend for FluxBackend {
         feature == Feature::Patches
     }
 
-    async fn prepare(&self, chart: &ChartSource) -> Result<Digest, BackendError> {
+    async fn prepare(&self, request: PrepareRequest<'_>) -> Result<Digest, BackendError> {
         self.handoff
             .prepare(
-                self.handoff.published(chart)?,
+                self.handoff.published(request.chart)?,
                 "Flux",
                 &[RELEASE, OCI_REPOSITORY],
             )
             .await
     }
 
-    async fn apply(&self, component: &Component) -> Result<Outcome, BackendError> {
-        self.apply_in(&Rollout::standalone(&component.target), component)
-            .await
-    }
-
-    async fn apply_in(
-        &self,
-        rollout: &Rollout,
-        component: &Component,
-    ) -> Result<Outcome, BackendError> {
+    async fn apply(&self, request: ApplyRequest<'_>) -> Result<Outcome, BackendError> {
+        let ApplyRequest { rollout, component } = request;
         let target = &component.target;
         let Some(live) = self.helm_release(&target.placement).await? else {
             return self.hand_over(rollout, component, None).await;
@@ -253,41 +250,21 @@ impl Backend for FluxBackend {
         Ok(owned::outcome(&live, progress, target))
     }
 
-    async fn status(&self, package: &str, placement: &Placement) -> Result<State, BackendError> {
-        if let Some(live) = self.helm_release(placement).await? {
-            return Ok(owned::state(Some(&live), package, progress));
-        }
-        // The controller stops uninstalling once a release is absent, so sources count as part of it.
-        let source = self
-            .sources(package, placement)
-            .await?
-            .pop()
-            .map(|(_, source)| source);
-        Ok(owned::state(source.as_ref(), package, |_| {
-            Progress::Failed("has no HelmRelease".to_owned())
-        }))
-    }
-
-    async fn releases(&self, uid: &str) -> Result<Vec<Placement>, BackendError> {
-        self.handoff
-            .placements(&[RELEASE, OCI_REPOSITORY, REPOSITORY], "", uid)
-            .await
-    }
-
-    async fn rollback(&self, _: &Target, _: u64) -> Result<Outcome, BackendError> {
+    async fn rollback(&self, _: RollbackRequest<'_>) -> Result<Outcome, BackendError> {
         Err(self.handoff.unsupported("roll back"))
     }
 
-    async fn uninstall(&self, target: &Target) -> Result<Outcome, BackendError> {
-        self.uninstall_in(&Rollout::standalone(target), target)
-            .await
+    async fn resume(&self, request: ResumeRequest<'_>) -> Result<Option<Outcome>, BackendError> {
+        let target = request.target;
+        let live = self
+            .helm_release(&target.placement)
+            .await?
+            .filter(|live| owned::is_for(live, target));
+        Ok(live.map(|live| owned::outcome(&live, progress(&live), target)))
     }
 
-    async fn uninstall_in(
-        &self,
-        rollout: &Rollout,
-        target: &Target,
-    ) -> Result<Outcome, BackendError> {
+    async fn uninstall(&self, request: UninstallRequest<'_>) -> Result<Outcome, BackendError> {
+        let UninstallRequest { rollout, target } = request;
         let Some(mut live) = self.helm_release(&target.placement).await? else {
             return Ok(self
                 .delete_sources(target, &Value::Null)
@@ -308,6 +285,7 @@ impl Backend for FluxBackend {
                 .await
                 .map(|_| Outcome::Gone);
         }
+        self.handoff.check_volumes(rollout)?;
         // Deleting a suspended HelmRelease would leave its objects behind.
         if live["spec"]["suspend"] == true {
             let message = format!(
@@ -327,16 +305,46 @@ impl Backend for FluxBackend {
         Ok(owned::deleting(&live))
     }
 
-    async fn records(
-        &self,
-        package: &str,
-        placement: &Placement,
-    ) -> Result<Vec<Record>, BackendError> {
-        Ok(owned::records(&self.status(package, placement).await?))
+    async fn prune(&self, _: PruneRequest<'_>) -> Result<Pruned, BackendError> {
+        Ok(Pruned::default())
     }
 
-    async fn objects(&self, placement: &Placement) -> Result<Vec<Value>, BackendError> {
-        let live = self.helm_release(placement).await?.unwrap_or_default();
+    async fn status(&self, request: ReleaseRequest<'_>) -> Result<ReleaseState, BackendError> {
+        let ReleaseRequest { package, placement } = request;
+        if let Some(live) = self.helm_release(placement).await? {
+            return Ok(owned::state(Some(&live), package, progress).into());
+        }
+        // The controller stops uninstalling once a release is absent, so sources count as part of it.
+        let source = self
+            .sources(package, placement)
+            .await?
+            .pop()
+            .map(|(_, source)| source);
+        Ok(owned::state(source.as_ref(), package, |_| {
+            Progress::Failed("has no HelmRelease".to_owned())
+        })
+        .into())
+    }
+
+    async fn changed(&self, _: ReleaseRequest<'_>) {
+        std::future::pending::<()>().await;
+    }
+
+    async fn releases(&self, request: ReleasesRequest<'_>) -> Result<Vec<Placement>, BackendError> {
+        self.handoff
+            .placements(&[RELEASE, OCI_REPOSITORY, REPOSITORY], "", request.uid)
+            .await
+    }
+
+    async fn records(&self, request: ReleaseRequest<'_>) -> Result<Vec<Record>, BackendError> {
+        Ok(owned::records(&self.status(request).await?.state))
+    }
+
+    async fn objects(&self, request: ReleaseRequest<'_>) -> Result<Vec<Value>, BackendError> {
+        let live = self
+            .helm_release(request.placement)
+            .await?
+            .unwrap_or_default();
         let inventory = live["status"].get("inventory").ok_or_else(|| {
             self.handoff
                 .unsupported("list objects: this version of Flux reports no inventory")
@@ -354,6 +362,14 @@ impl Backend for FluxBackend {
             ]))
         };
         Ok(items(&inventory["entries"]).filter_map(object).collect())
+    }
+
+    async fn drift(&self, _: DriftRequest<'_>) -> Result<Vec<Drift>, BackendError> {
+        Err(self.handoff.unsupported("detect drift"))
+    }
+
+    async fn crds(&self, _: CrdRequest<'_>) -> Result<Crds, BackendError> {
+        Ok(Crds::default())
     }
 }
 

@@ -57,6 +57,14 @@ impl std::fmt::Debug for Handoff {
 }
 
 impl Handoff {
+    /// Refuses a removal that must keep volumes, because the delivery tool would delete them.
+    pub(super) fn check_volumes(&self, rollout: &crate::Rollout) -> Result<(), BackendError> {
+        if rollout.removal && rollout.keep_volumes {
+            return Err(self.unsupported("keep volumes on removal; protect them as the delivery tool documents, then set spec.volumePolicy to Delete"));
+        }
+        Ok(())
+    }
+
     pub(super) fn unsupported(&self, what: &str) -> BackendError {
         BackendError::Unsupported {
             backend: self.backend.to_owned(),
@@ -267,7 +275,7 @@ fn found<T>(what: &str, result: Result<T, kube::Error>) -> Result<Option<T>, Bac
     }
 }
 
-/// A reference to an object in a tool's inventory, as [`Backend::objects`](crate::Backend::objects) returns it.
+/// A reference to an object in a tool's inventory, as [`Backend::objects`](crate::v2::Backend::objects) returns it.
 pub(super) fn reference([group, version, kind, namespace, name]: [&str; 5]) -> Value {
     let api_version = format!("{group}/{version}");
     let mut object = serde_json::json!({"apiVersion": api_version.trim_start_matches('/'), "kind": kind, "metadata": {"name": name}});

@@ -98,6 +98,7 @@ impl HelmBackend {
                 begun
             }
             Intent::Rollback { to, .. } => begin_rollback(&helm, target, *to).await,
+            Intent::Resume(_) => return Ok(Begun::Settled(Outcome::Gone)),
             Intent::Uninstall(_) => {
                 let skip_hooks =
                     rollout.skip_delete_hooks || self.lives_on(&custody, heads).await?;

@@ -18,15 +18,22 @@ const LOOK_AGAIN: Duration = Duration::from_secs(15);
 #[derive(Clone, Copy)]
 pub(super) enum Intent<'a> {
     Apply(&'a Component),
-    Rollback { target: &'a Target, to: u64 },
+    Rollback {
+        target: &'a Target,
+        to: u64,
+    },
     Uninstall(&'a Target),
+    /// Whichever install, upgrade or rollback has begun for the target.
+    Resume(&'a Target),
 }
 
 impl Intent<'_> {
     pub(super) fn target(&self) -> &Target {
         match self {
             Self::Apply(component) => &component.target,
-            Self::Rollback { target, .. } | Self::Uninstall(target) => target,
+            Self::Rollback { target, .. } | Self::Uninstall(target) | Self::Resume(target) => {
+                target
+            }
         }
     }
 
@@ -41,6 +48,7 @@ impl Intent<'_> {
             Self::Apply(_) => matches!(kind, OperationKind::Install | OperationKind::Upgrade),
             Self::Rollback { .. } => kind == OperationKind::Rollback,
             Self::Uninstall(_) => kind == OperationKind::Uninstall,
+            Self::Resume(_) => !matches!(kind, OperationKind::Uninstall | OperationKind::Test),
         }
     }
 }
@@ -48,7 +56,7 @@ impl Intent<'_> {
 /// The next move.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Next {
-    /// There is nothing to remove.
+    /// There is nothing to remove, or to resume.
     Absent,
     /// Done for this package revision.
     Settled { revision: u32 },
@@ -80,7 +88,7 @@ pub(super) fn next(heads: &[RecordHead], intent: &Intent<'_>, now: Timestamp) ->
         return match intent {
             Intent::Apply(_) => Next::Begin,
             Intent::Rollback { to, .. } => Next::RevisionGone { revision: *to },
-            Intent::Uninstall(_) => Next::Absent,
+            Intent::Uninstall(_) | Intent::Resume(_) => Next::Absent,
         };
     };
     let under_way = last.operation().map(|progress| progress.operation);
@@ -93,6 +101,11 @@ pub(super) fn next(heads: &[RecordHead], intent: &Intent<'_>, now: Timestamp) ->
         };
     }
     let for_us = is_for(last, target);
+    if matches!(intent, Intent::Resume(_))
+        && (!for_us || last.status == ReleaseStatus::Uninstalling)
+    {
+        return Next::Absent;
+    }
     if last.status.is_pending() {
         return match under_way {
             Some(kind) if for_us && intent.is(kind) => Next::Resume,

@@ -19,10 +19,15 @@ pub use self::nelm::WerfOptions;
 use self::nelm::{Invocation, Run};
 use super::next::Intent;
 use super::outcome::{problem, unavailable};
-use super::{HelmBackend, HelmBackendOptions, begin, crds, marks, schema};
+use super::{HelmBackend, HelmBackendOptions, begin, crds, marks};
+use crate::v2::{
+    ApplyRequest, Backend, CrdRequest, Crds, DriftRequest, PrepareRequest, PruneRequest,
+    ReleaseRequest, ReleaseState, ReleasesRequest, ResumeRequest, RollbackRequest,
+    UninstallRequest,
+};
 use crate::{
-    Backend, BackendError, Capabilities, ChartSource, Component, Outcome, Phase, Placement, Record,
-    Rollout, State, Target,
+    BackendError, Capabilities, Drift, Feature, Outcome, Phase, Placement, Pruned, Record, Rollout,
+    Target,
 };
 
 /// Identifies an operation: the Package's UID, its revision and Nelm's verb.
@@ -80,10 +85,7 @@ impl WerfBackend {
             &target.placement,
             (target.uid.clone(), target.revision, verb),
         );
-        let waiting = Outcome::Waiting {
-            message: format!("waiting for Nelm to {verb} release {placement}"),
-            check_after: Duration::from_secs(5),
-        };
+        let waiting = waiting(intent);
         let known = self
             .runs()
             .get(placement)
@@ -199,7 +201,7 @@ impl WerfBackend {
         let mut nelm = Invocation::new(&self.options, verb(intent), intent.target())
             .map_err(|error| self.cannot_run(error))?;
         let history = match intent {
-            Intent::Uninstall(_) => return Ok(nelm),
+            Intent::Uninstall(_) | Intent::Resume(_) => return Ok(nelm),
             Intent::Rollback { to, .. } => {
                 nelm.args([to.to_string()]);
                 (heads.len() + 1).to_string()
@@ -220,12 +222,8 @@ impl WerfBackend {
                             .await?;
                     }
                 }
-                let values = schema::filter(
-                    &component.values,
-                    &rollout.optional_values,
-                    chart.schema.as_deref(),
-                );
-                pass_chart(&mut nelm, chart, &values.into())
+                let values = begin::values_for(rollout, component, &chart);
+                pass_chart(&mut nelm, chart, &values.into_json())
                     .map_err(|error| self.cannot_run(error))?;
                 nelm.args(component.adopt.then_some("--force-adoption"));
                 nelm.args(["--auto-rollback=false"]);
@@ -271,9 +269,20 @@ impl WerfBackend {
     }
 }
 
+fn waiting(intent: Intent<'_>) -> Outcome {
+    Outcome::Waiting {
+        message: format!(
+            "waiting for Nelm to {} release {}",
+            verb(intent),
+            intent.target().placement
+        ),
+        check_after: Duration::from_secs(5),
+    }
+}
+
 fn verb(intent: Intent<'_>) -> &'static str {
     match intent {
-        Intent::Apply(_) => "install",
+        Intent::Apply(_) | Intent::Resume(_) => "install",
         Intent::Rollback { .. } => "rollback",
         Intent::Uninstall(_) => "uninstall",
     }
@@ -348,45 +357,52 @@ impl Backend for WerfBackend {
         self.helm.capabilities()
     }
 
-    async fn prepare(&self, chart: &ChartSource) -> Result<Digest, BackendError> {
+    fn supports(&self, feature: Feature) -> bool {
+        matches!(feature, Feature::SecretValues | Feature::CrdCheck)
+    }
+
+    async fn prepare(&self, request: PrepareRequest<'_>) -> Result<Digest, BackendError> {
         self.probed
             .get_or_try_init(|| nelm::probe(&self.options))
             .await
             .map_err(|error| self.cannot_run(error))?;
-        self.helm.prepare(chart).await
+        self.helm.prepare(request).await
     }
 
-    async fn apply(&self, component: &Component) -> Result<Outcome, BackendError> {
-        self.apply_in(&Rollout::standalone(&component.target), component)
+    async fn apply(&self, request: ApplyRequest<'_>) -> Result<Outcome, BackendError> {
+        self.advance(request.rollout, Intent::Apply(request.component))
             .await
     }
 
-    async fn apply_in(
-        &self,
-        rollout: &Rollout,
-        component: &Component,
-    ) -> Result<Outcome, BackendError> {
-        self.advance(rollout, Intent::Apply(component)).await
+    async fn rollback(&self, request: RollbackRequest<'_>) -> Result<Outcome, BackendError> {
+        let RollbackRequest {
+            rollout,
+            target,
+            to,
+        } = request;
+        self.advance(rollout, Intent::Rollback { target, to }).await
     }
 
-    async fn rollback(&self, target: &Target, to: u64) -> Result<Outcome, BackendError> {
-        self.advance(
-            &Rollout::standalone(target),
-            Intent::Rollback { target, to },
-        )
-        .await
+    async fn resume(&self, request: ResumeRequest<'_>) -> Result<Option<Outcome>, BackendError> {
+        let target = request.target;
+        let is_running = self
+            .runs()
+            .get(&target.placement)
+            .is_some_and(|(key, run)| {
+                key.0 == target.uid && key.1 == target.revision && run.borrow().is_none()
+            });
+        if is_running {
+            return Ok(Some(waiting(Intent::Resume(target))));
+        }
+        Ok(self
+            .helm
+            .state(&target.package, &target.placement)
+            .await?
+            .outcome_of(target.revision))
     }
 
-    async fn uninstall(&self, target: &Target) -> Result<Outcome, BackendError> {
-        self.advance(&Rollout::standalone(target), Intent::Uninstall(target))
-            .await
-    }
-
-    async fn uninstall_in(
-        &self,
-        rollout: &Rollout,
-        target: &Target,
-    ) -> Result<Outcome, BackendError> {
+    async fn uninstall(&self, request: UninstallRequest<'_>) -> Result<Outcome, BackendError> {
+        let UninstallRequest { rollout, target } = request;
         // Nelm cannot spare volumes, hand a release back or skip hooks. The Helm SDK can, from the same records.
         if rollout.keep_volumes
             || rollout.undo_adoptions_after.is_some()
@@ -395,25 +411,42 @@ impl Backend for WerfBackend {
             self.runs().retain(|placement, (key, _)| {
                 *placement != target.placement || key.0 != target.uid
             });
+            let rollout = &Rollout {
+                standalone: true,
+                ..rollout.clone()
+            };
             return self
                 .helm
-                .uninstall_in(
-                    &Rollout {
-                        standalone: true,
-                        ..rollout.clone()
-                    },
-                    target,
-                )
+                .uninstall(UninstallRequest { rollout, target })
                 .await;
         }
-        self.uninstall(target).await
+        self.advance(rollout, Intent::Uninstall(target)).await
     }
 
-    async fn changed(&self, placement: &Placement) {
+    async fn prune(&self, _: PruneRequest<'_>) -> Result<Pruned, BackendError> {
+        Ok(Pruned::default())
+    }
+
+    async fn status(&self, request: ReleaseRequest<'_>) -> Result<ReleaseState, BackendError> {
+        let ReleaseRequest { package, placement } = request;
+        let running = self
+            .runs()
+            .get(placement)
+            .is_some_and(|(_, run)| run.borrow().is_none());
+        let mut state = self.helm.state(package, placement).await?;
+        // The controller does not uninstall an absent release, and Nelm may be about to write its first record.
+        if running && state.phase == Phase::Absent {
+            state.phase = Phase::Progressing;
+            state.message = format!("Nelm is working on release {placement}");
+        }
+        Ok(state.into())
+    }
+
+    async fn changed(&self, request: ReleaseRequest<'_>) {
         // Polls, because holding the run would keep a cancelled Nelm alive.
         let running = || {
             self.runs()
-                .get(placement)
+                .get(request.placement)
                 .is_none_or(|(_, run)| run.borrow().is_none())
         };
         loop {
@@ -424,22 +457,9 @@ impl Backend for WerfBackend {
         }
     }
 
-    async fn status(&self, package: &str, placement: &Placement) -> Result<State, BackendError> {
-        let running = self
-            .runs()
-            .get(placement)
-            .is_some_and(|(_, run)| run.borrow().is_none());
-        let mut state = self.helm.status(package, placement).await?;
-        // The controller does not uninstall an absent release, and Nelm may be about to write its first record.
-        if running && state.phase == Phase::Absent {
-            state.phase = Phase::Progressing;
-            state.message = format!("Nelm is working on release {placement}");
-        }
-        Ok(state)
-    }
-
-    async fn releases(&self, uid: &str) -> Result<Vec<Placement>, BackendError> {
-        let mut releases = self.helm.releases(uid).await?;
+    async fn releases(&self, request: ReleasesRequest<'_>) -> Result<Vec<Placement>, BackendError> {
+        let ReleasesRequest { uid } = request;
+        let mut releases = self.helm.releases(request).await?;
         // A run that has not written its record yet must be cancelled too.
         releases.extend(
             self.runs()
@@ -452,27 +472,22 @@ impl Backend for WerfBackend {
         Ok(releases)
     }
 
-    async fn records(
-        &self,
-        package: &str,
-        placement: &Placement,
-    ) -> Result<Vec<Record>, BackendError> {
-        self.helm.records(package, placement).await
+    async fn records(&self, request: ReleaseRequest<'_>) -> Result<Vec<Record>, BackendError> {
+        self.helm.records(request).await
     }
 
-    async fn objects(&self, placement: &Placement) -> Result<Vec<Value>, BackendError> {
-        self.helm.objects(placement).await
+    async fn objects(&self, request: ReleaseRequest<'_>) -> Result<Vec<Value>, BackendError> {
+        self.helm.objects(request).await
     }
 
-    async fn crds(&self, component: &Component) -> Result<Vec<Value>, BackendError> {
-        self.helm.crds(component).await
+    async fn drift(&self, _: DriftRequest<'_>) -> Result<Vec<Drift>, BackendError> {
+        Err(BackendError::Unsupported {
+            backend: self.name().to_owned(),
+            what: "detect drift".to_owned(),
+        })
     }
 
-    async fn recorded_crds(
-        &self,
-        placement: &Placement,
-        revision: u64,
-    ) -> Result<Vec<Value>, BackendError> {
-        self.helm.recorded_crds(placement, revision).await
+    async fn crds(&self, request: CrdRequest<'_>) -> Result<Crds, BackendError> {
+        self.helm.crds(request).await
     }
 }

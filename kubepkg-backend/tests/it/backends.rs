@@ -5,6 +5,7 @@ mod gitops;
 mod scripted;
 mod site;
 mod werf;
+mod wrapper;
 
 use kubepkg_backend::{HelmBackend, HelmBackendOptions};
 
@@ -19,7 +20,7 @@ async fn helm_conforms() {
         )
     };
     site.suite(site.server.registry_url())
-        .run(backend)
+        .check(backend)
         .await
         .unwrap();
 }

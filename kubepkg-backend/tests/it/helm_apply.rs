@@ -1,4 +1,5 @@
 //! Installing and upgrading.
+#![expect(deprecated, reason = "these tests also cover the released trait")]
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
 //! Releases and objects of others.
+#![expect(deprecated, reason = "these tests also cover the released trait")]
 
 use kubepkg_api::chain;
 use kubepkg_backend::{Backend, BackendError, Outcome, Phase};

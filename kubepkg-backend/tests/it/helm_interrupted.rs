@@ -1,4 +1,5 @@
 //! Releases that a dead process left in the middle.
+#![expect(deprecated, reason = "these tests also cover the released trait")]
 
 use std::process::Stdio;
 use std::time::Duration;

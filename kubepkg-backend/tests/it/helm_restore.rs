@@ -1,4 +1,5 @@
 //! Rolling back and removing.
+#![expect(deprecated, reason = "these tests also cover the released trait")]
 
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::api::{Api, DeleteParams};

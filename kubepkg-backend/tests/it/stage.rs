@@ -1,4 +1,5 @@
 //! A namespace, a chart server and a backend, and what is done with them again and again.
+#![expect(deprecated, reason = "these tests also cover the released trait")]
 
 use std::collections::BTreeMap;
 use std::process::Output;

@@ -12,6 +12,7 @@ use kubepkg_api::{
     Kind, Package, PackageReason, PackageRevision, PackageRevisionStatus, PackageStatus,
     RevisionComponentStatus, chain, condition, keys,
 };
+use kubepkg_backend::v2::{ApplyRequest, RollbackRequest, UninstallRequest};
 use kubepkg_backend::{BackendError, Rollout};
 use serde_json::{Value, json};
 
@@ -103,20 +104,23 @@ pub(super) async fn act(
         Action::Prune { revision } => prune(ctx, o, revision).await?,
         Action::Apply(component) => {
             let placement = component.target.placement.clone();
-            let outcome = ctx.backend.apply_in(rollout, &component).await;
+            let request = ApplyRequest::new(rollout, &component);
+            let outcome = ctx.backend.apply(request).await;
             // It may have taken objects from any other release.
             o.releases.clear();
             o.outcomes
                 .insert(placement, outcome.map_err(|e| problem(&e)));
         }
         Action::Rollback { target, to } => {
-            let outcome = ctx.backend.rollback_in(rollout, &target, to).await;
+            let request = RollbackRequest::new(rollout, &target, to);
+            let outcome = ctx.backend.rollback(request).await;
             o.releases.clear();
             o.outcomes
                 .insert(target.placement, outcome.map_err(|e| problem(&e)));
         }
         Action::Uninstall(target) => {
-            let outcome = ctx.backend.uninstall_in(rollout, &target).await;
+            let request = UninstallRequest::new(rollout, &target);
+            let outcome = ctx.backend.uninstall(request).await;
             o.releases.remove(&target.placement);
             o.outcomes
                 .insert(target.placement, outcome.map_err(|e| problem(&e)));

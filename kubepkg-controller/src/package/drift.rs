@@ -118,7 +118,11 @@ async fn check(ctx: &Context, state: &ClusterState) -> Option<(DriftReason, Stri
     for component in &o.latest()?.components {
         match ctx
             .backend
-            .drift(&package, &component.placement, correct)
+            .drift(if correct {
+                kubepkg_backend::v2::DriftRequest::correct(&package, &component.placement)
+            } else {
+                kubepkg_backend::v2::DriftRequest::check(&package, &component.placement)
+            })
             .await
         {
             Ok(drift) => found.extend(drift),

@@ -82,14 +82,18 @@ pub(super) async fn check(
     if install.health_check_exprs.is_empty() {
         return health;
     }
-    let rendered = ctx.backend.objects(placement).await.map_err(|error| {
-        let verdict = if error.is_transient() {
-            Unhealthy::Waiting
-        } else {
-            Unhealthy::Failed
-        };
-        verdict(chain(&error)).about("healthCheckExprs")
-    })?;
+    let rendered = ctx
+        .backend
+        .objects(kubepkg_backend::v2::ReleaseRequest::new("", placement))
+        .await
+        .map_err(|error| {
+            let verdict = if error.is_transient() {
+                Unhealthy::Waiting
+            } else {
+                Unhealthy::Failed
+            };
+            verdict(chain(&error)).about("healthCheckExprs")
+        })?;
     for rule in &install.health_check_exprs {
         for manifest in rendered.iter().filter(|manifest| applies(rule, manifest)) {
             let text = |key: &str| manifest["metadata"][key].as_str().unwrap_or_default();

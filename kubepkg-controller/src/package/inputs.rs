@@ -4,7 +4,8 @@ use kube::{Client, ResourceExt as _};
 use kubepkg_api::settings::{DriftPolicy, PackageSettings, ValuesKind, ValuesReference};
 use kubepkg_api::shape::merge_values;
 use kubepkg_api::{PackageSpec, Variant, extended, keys};
-use kubepkg_backend::{Backend, Feature, Redactor};
+use kubepkg_backend::v2::Backend;
+use kubepkg_backend::{Feature, Redactor};
 
 use super::desired::is_requested;
 use super::references::{self, Referent, referent};

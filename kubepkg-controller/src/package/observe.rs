@@ -126,7 +126,11 @@ pub(super) async fn answer(ctx: &Context, o: &mut Observed, question: Question) 
     match question {
         Question::Charts(charts) => {
             for chart in charts {
-                let digest = ctx.backend.prepare(&chart).await.map_err(|e| problem(&e));
+                let digest = ctx
+                    .backend
+                    .prepare(kubepkg_backend::v2::PrepareRequest::new(&chart))
+                    .await
+                    .map_err(|e| problem(&e));
                 o.charts.insert(chart.to_string(), digest);
             }
         }
@@ -135,15 +139,23 @@ pub(super) async fn answer(ctx: &Context, o: &mut Observed, question: Question) 
             for placement in placements {
                 let state = ctx
                     .backend
-                    .status(&package, &placement)
+                    .status(kubepkg_backend::v2::ReleaseRequest::new(
+                        &package, &placement,
+                    ))
                     .await
+                    .map(|release| release.state)
                     .map_err(|e| problem(&e));
                 o.releases.insert(placement, state);
             }
         }
         Question::Marked => {
             let uid = o.package.uid().unwrap_or_default();
-            o.marked = Some(ctx.backend.releases(&uid).await.map_err(|e| problem(&e)));
+            o.marked = Some(
+                ctx.backend
+                    .releases(kubepkg_backend::v2::ReleasesRequest::new(&uid))
+                    .await
+                    .map_err(|e| problem(&e)),
+            );
         }
     }
 }

@@ -81,7 +81,12 @@ pub(super) async fn perform(
             .await?;
         }
         Step::ReadRecords(placement) => {
-            let records = ctx.backend.records(&package, &placement).await;
+            let records = ctx
+                .backend
+                .records(kubepkg_backend::v2::ReleaseRequest::new(
+                    &package, &placement,
+                ))
+                .await;
             state
                 .records
                 .insert(placement, records.map_err(|error| problem(&error)));
@@ -195,7 +200,10 @@ async fn write_note(
 
 async fn prune(ctx: &Context, state: &mut ClusterState, when: PruneStage) -> Result<(), Error> {
     let (rollout, newest) = (rollout::current(&state.observed), state.newest());
-    let pruned = ctx.backend.prune(&rollout).await;
+    let pruned = ctx
+        .backend
+        .prune(kubepkg_backend::v2::PruneRequest::new(&rollout))
+        .await;
     if let (Ok(pruned), PruneStage::Last) = (&pruned, when)
         && pruned.pending.is_empty()
     {

@@ -1,7 +1,7 @@
 //! Looking again as soon as something has changed.
 //!
 //! A pass that ends because a release waits for its objects says when to look again. A backend that watches the objects
-//! knows earlier ([`Backend::changed`](kubepkg_backend::Backend::changed)): then the package is due at once. Nothing
+//! knows earlier ([`Backend::changed`](kubepkg_backend::v2::Backend::changed)): then the package is due at once. Nothing
 //! depends on it, and nothing is held: a package has one small task at most, which ends with the time that the pass
 //! named. Passes are kept apart, further each time, so that what is ready soon is seen soon, and objects which change all
 //! the time do not bring a pass for each change.
@@ -12,7 +12,8 @@ use std::time::Duration;
 
 use futures::channel::mpsc::{UnboundedReceiver, UnboundedSender, unbounded};
 use futures::future::select_all;
-use kubepkg_backend::{Backend, Placement};
+use kubepkg_backend::Placement;
+use kubepkg_backend::v2::Backend;
 use tokio::task::AbortHandle;
 use tokio::time::Instant;
 
@@ -70,7 +71,9 @@ impl Wakes {
         let name = package.to_owned();
         let task = tokio::spawn(async move {
             tokio::time::sleep(pause).await;
-            let changes = releases.iter().map(|release| backend.changed(release));
+            let changes = releases.iter().map(|release| {
+                backend.changed(kubepkg_backend::v2::ReleaseRequest::new(&name, release))
+            });
             let left = at_most.saturating_sub(pause);
             if tokio::time::timeout(left, select_all(changes))
                 .await
@@ -99,6 +102,7 @@ impl Drop for Wakes {
 }
 
 #[cfg(test)]
+#[expect(deprecated, reason = "the fake is shorter with the released trait")]
 mod tests {
     use std::collections::BTreeSet;
 
@@ -114,7 +118,7 @@ mod tests {
     struct Changing(BTreeSet<&'static str>);
 
     #[async_trait]
-    impl Backend for Changing {
+    impl kubepkg_backend::Backend for Changing {
         fn name(&self) -> &'static str {
             "changing"
         }
@@ -168,7 +172,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_change_makes_the_package_due_before_its_time_and_silence_does_not() {
-        let backend: Arc<dyn Backend> = Arc::new(Changing(["a"].into()));
+        let backend: Arc<dyn Backend> = kubepkg_backend::adapt(Arc::new(Changing(["a"].into())));
         let (wakes, mut due) = Wakes::new();
         let long = Duration::from_mins(1);
         let begun = Instant::now();
@@ -184,7 +188,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn changes_without_end_bring_passes_further_and_further_apart() {
-        let backend: Arc<dyn Backend> = Arc::new(Changing(["a"].into()));
+        let backend: Arc<dyn Backend> = kubepkg_backend::adapt(Arc::new(Changing(["a"].into())));
         let (wakes, mut due) = Wakes::new();
         let mut passes = Vec::new();
         for _ in 0..7 {
@@ -205,7 +209,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_pass_ends_the_wait_of_the_one_before() {
-        let backend: Arc<dyn Backend> = Arc::new(Changing(["a"].into()));
+        let backend: Arc<dyn Backend> = kubepkg_backend::adapt(Arc::new(Changing(["a"].into())));
         let (wakes, mut due) = Wakes::new();
         wakes.wait(&backend, "shop", vec![release("a")], Duration::from_mins(1));
         // The next pass finds nothing to wait for.

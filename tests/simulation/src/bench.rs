@@ -14,7 +14,8 @@ use kube::{Client, ResourceExt as _};
 use kubepkg_api::{
     ApiGroup, Kind as _, Package, PackageSource, PackageSourceSpec, condition, keys,
 };
-use kubepkg_backend::{Backend as _, HelmBackend, HelmBackendOptions};
+use kubepkg_backend::v2::Backend as _;
+use kubepkg_backend::{HelmBackend, HelmBackendOptions};
 use kubepkg_controller::package::{self, Context, NoTelemetry, Settings};
 use kubepkg_source::SourceError;
 use serde_json::json;
@@ -96,7 +97,8 @@ impl Installer {
         let backend = Arc::new(HelmBackend::new(client.clone(), charts::charts()?, options));
         let settings = Settings::new(backend.capabilities());
         let telemetry = Arc::new(NoTelemetry);
-        let context = Context::new(client.clone(), group.clone(), backend, settings, telemetry);
+        let context =
+            Context::with_backend(client.clone(), group.clone(), backend, settings, telemetry);
         let (stop, mut stopped) = watch::channel(false);
         let asked = async move {
             // A sender that is gone asks for the end, too.

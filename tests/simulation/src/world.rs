@@ -13,7 +13,8 @@ use http::{Method, Request};
 use http_body_util::{BodyExt as _, Full};
 use jiff::Timestamp;
 use kubepkg_api::{ApiGroup, keys};
-use kubepkg_backend::{Backend, HelmBackend, HelmBackendOptions};
+use kubepkg_backend::v2::Backend;
+use kubepkg_backend::{HelmBackend, HelmBackendOptions};
 use kubepkg_controller::package::{self, Context, NoTelemetry, Settings};
 use kubepkg_sandbox::{ApiFaults, ApiOptions, ApiServer};
 use kubepkg_source::{Charts, SourceError};
@@ -506,7 +507,7 @@ impl Life {
         let (stop, stopped) = watch::channel(false);
         let controllers = self.packages.iter().map(|only| {
             let clock = Arc::clone(&self.clock);
-            let context = Context::new(
+            let context = Context::with_backend(
                 self.wire.client(only.as_deref()),
                 self.group.clone(),
                 Arc::clone(&backend),

@@ -14,7 +14,7 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
         .transports(repository::transports())
         .admission(repository::admission())
         // Any `Backend` can be registered. This one is Helm under the platform's name in audit logs.
-        .fetching_backend("acme", |context| {
+        .with_backend("acme", |context| {
             let options = HelmBackendOptions {
                 user_agent: Some("acme-installer".to_owned()),
                 ..HelmBackendOptions::default()

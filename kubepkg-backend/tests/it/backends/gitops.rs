@@ -1,4 +1,5 @@
 //! The flux and argo backends, against scripted controllers.
+#![expect(deprecated, reason = "these tests also cover the released trait")]
 
 use kube::api::{Patch, PatchParams};
 use kubepkg_backend::conformance::CHART;

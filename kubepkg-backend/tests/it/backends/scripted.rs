@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use kube::api::{DeleteParams, Patch, PatchParams};
-use kubepkg_backend::Backend;
+use kubepkg_backend::v2::Backend;
 use serde_json::{Value, json};
 
 use super::site::{Site, crd, resource};
@@ -28,7 +28,7 @@ pub(super) async fn conforms<B: Backend>(site: &Site, repository: String, backen
     let checks = site
         .suite(repository)
         .with_timeouts(Duration::from_mins(3), Duration::from_secs(1));
-    beside(site, checks.run(|| backend(site))).await.unwrap();
+    beside(site, checks.check(|| backend(site))).await.unwrap();
     for kind in KINDS {
         assert!(site.list(kind).await.is_empty(), "a {kind} is left");
     }
@@ -78,10 +78,25 @@ async fn reconcile(site: &Site, kind: &str, object: &Value) -> kube::Result<()> 
         return patch(json!({"metadata": {"finalizers": null}})).await;
     }
     let tracked = json!({"name": release, "annotations": {"argocd.argoproj.io/tracking-id": format!("{name}:/ConfigMap:{}/{release}", site.namespace)}});
-    let error = match spec.get("values").unwrap_or(&source["helm"]["valuesObject"])["key"].as_str() {
+    let values = spec
+        .get("values")
+        .unwrap_or(&source["helm"]["valuesObject"]);
+    let error = match values["key"].as_str() {
         Some(key) => site.apply(&json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": tracked, "data": {key: "set"}})).await.err(),
         None => None,
     };
+    let extra = format!("{release}-extra");
+    if values["extra"] == true {
+        let mut tracked = tracked.clone();
+        tracked["name"] = extra.into();
+        site.apply(&json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": tracked}))
+            .await?;
+    } else if values.is_object() {
+        let _ = site
+            .api("ConfigMap")
+            .delete(&extra, &DeleteParams::default())
+            .await;
+    }
     let (ready, sync, phase) = if error.is_some() {
         ("False", "OutOfSync", "Failed")
     } else {

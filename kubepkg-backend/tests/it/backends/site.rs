@@ -31,7 +31,7 @@ pub(super) fn charts() -> Arc<Charts> {
 
 pub(super) fn resource(kind: &str) -> ApiResource {
     let (group, version) = match kind {
-        "ConfigMap" => ("", "v1"),
+        "ConfigMap" | "PersistentVolumeClaim" => ("", "v1"),
         "CustomResourceDefinition" => ("apiextensions.k8s.io", "v1"),
         "Application" => ("argoproj.io", "v1alpha1"),
         "HelmRelease" => ("helm.toolkit.fluxcd.io", "v2"),

@@ -1,4 +1,5 @@
 //! The werf backend, with a script in place of Nelm.
+#![expect(deprecated, reason = "these tests also cover the released trait")]
 
 use std::os::unix::fs::symlink;
 use std::time::Duration;

@@ -112,7 +112,12 @@ impl<'a> Crds<'a> {
         let Some(at) = release(crd) else {
             return false;
         };
-        let state = self.ctx.backend.status(package, &at).await;
+        let state = self
+            .ctx
+            .backend
+            .status(kubepkg_backend::v2::ReleaseRequest::new(package, &at))
+            .await
+            .map(|release| release.state);
         state.is_ok_and(|state| !matches!(state.phase, Phase::Absent | Phase::Foreign))
     }
 
@@ -145,8 +150,9 @@ impl<'a> Crds<'a> {
         };
         self.ctx
             .backend
-            .status(&self.package, &at)
+            .status(kubepkg_backend::v2::ReleaseRequest::new(&self.package, &at))
             .await
+            .map(|release| release.state)
             .is_ok_and(|state| state.phase == Phase::Absent)
     }
 

@@ -87,8 +87,12 @@ async fn written(
             if let Some(revision) = component.backend_revision.filter(|_| changes(component)) {
                 crds.extend(
                     ctx.backend
-                        .recorded_crds(&component.placement, revision)
-                        .await?,
+                        .crds(kubepkg_backend::v2::CrdRequest::rollback(
+                            &component.placement,
+                            revision,
+                        ))
+                        .await?
+                        .written,
                 );
             }
         }
@@ -100,7 +104,15 @@ async fn written(
         if changes(recorded)
             && (may_overwrite || component.upgrade_crds == UpgradeCrds::CreateReplace)
         {
-            crds.extend(ctx.backend.crds(component).await?);
+            crds.extend(
+                ctx.backend
+                    .crds(kubepkg_backend::v2::CrdRequest::apply(
+                        &kubepkg_backend::Rollout::standalone(&component.target),
+                        component,
+                    ))
+                    .await?
+                    .written,
+            );
         }
     }
     Ok(crds)

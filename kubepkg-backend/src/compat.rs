@@ -1,26 +1,33 @@
-//! The trait that every delivery tool implements, and what it answers.
-//!
-//! The controller decides *what* happens next; a backend performs it and says how far it came. Three rules make a
-//! package survive a killed operator:
-//!
-//! * every call is **idempotent**: it is made again, with the same component, until it settles;
-//! * a backend remembers nothing the controller depends on: progress stands in the cluster, beside the release, marked
-//!   with the package revision ([`Target::revision`]) it belongs to;
-//! * a call never waits for objects to become ready; it looks, answers, and is asked again.
-//!
-//! Rules from the design document, "Backends" and "Applying a revision".
+//! The first `Backend` trait, and the conversions between it and [`v2::Backend`].
+#![expect(deprecated, reason = "this module implements the deprecated trait")]
 
-use std::time::Duration;
+mod adapter;
+mod built_in;
+
+use std::sync::Arc;
 
 use async_trait::async_trait;
 use kubepkg_api::Digest;
 use serde_json::Value;
 
-use crate::{BackendError, ChartSource, Component, Drift, Placement, Pruned, Rollout, Target};
+pub use self::adapter::adapt;
+pub use self::built_in::adapt_back;
+use self::built_in::carry;
+use crate::{
+    BackendError, Capabilities, ChartSource, Component, Drift, Feature, Outcome, Placement, Pruned,
+    Record, Rollout, State, Target, v2,
+};
 
 /// Delivers the components of packages.
+#[deprecated(note = "implement `kubepkg_backend::v2::Backend`, which a wrapper cannot weaken")]
 #[async_trait]
 pub trait Backend: Send + Sync {
+    /// The same backend without an adapter, if it implements both traits.
+    #[doc(hidden)]
+    fn into_v2(self: Arc<Self>) -> Option<Arc<dyn v2::Backend>> {
+        None
+    }
+
     /// The name it is registered and chosen under, for example `helm`.
     fn name(&self) -> &str;
 
@@ -98,17 +105,18 @@ pub trait Backend: Send + Sync {
     async fn uninstall(&self, target: &Target) -> Result<Outcome, BackendError>;
 
     /// [`apply`](Self::apply) as part of a rollout. A backend that supports it takes over objects from the package's
-    /// other releases and leaves deletions to [`prune`](Self::prune). The default ignores the rollout.
+    /// other releases and leaves deletions to [`prune`](Self::prune). The default only passes the rollout's
+    /// protections to a built-in backend that `apply` calls in the same task.
     ///
     /// # Errors
     ///
     /// As for [`apply`](Self::apply).
     async fn apply_in(
         &self,
-        _rollout: &Rollout,
+        rollout: &Rollout,
         component: &Component,
     ) -> Result<Outcome, BackendError> {
-        self.apply(component).await
+        carry(rollout, self.apply(component)).await
     }
 
     /// [`rollback`](Self::rollback) as part of a rollout; see [`apply_in`](Self::apply_in).
@@ -118,25 +126,25 @@ pub trait Backend: Send + Sync {
     /// As for [`rollback`](Self::rollback).
     async fn rollback_in(
         &self,
-        _rollout: &Rollout,
+        rollout: &Rollout,
         target: &Target,
         to: u64,
     ) -> Result<Outcome, BackendError> {
-        self.rollback(target, to).await
+        carry(rollout, self.rollback(target, to)).await
     }
 
-    /// [`uninstall`](Self::uninstall) as part of a rollout, sparing what the rollout keeps or still wants. The default
-    /// ignores the rollout.
+    /// [`uninstall`](Self::uninstall) as part of a rollout, sparing what the rollout keeps or still wants. See
+    /// [`apply_in`](Self::apply_in) for the default.
     ///
     /// # Errors
     ///
     /// As for [`uninstall`](Self::uninstall).
     async fn uninstall_in(
         &self,
-        _rollout: &Rollout,
+        rollout: &Rollout,
         target: &Target,
     ) -> Result<Outcome, BackendError> {
-        self.uninstall(target).await
+        carry(rollout, self.uninstall(target)).await
     }
 
     /// Deletes the objects that no release of the package renders any more.
@@ -216,126 +224,4 @@ pub trait Backend: Send + Sync {
     ) -> Result<Vec<Value>, BackendError> {
         Ok(Vec::new())
     }
-}
-
-/// An optional feature of a backend.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Feature {
-    /// It stores values only in Secrets, so it may be given values that come from one.
-    SecretValues,
-    /// It applies [`Rollout::patches`].
-    Patches,
-    /// It implements [`Backend::drift`].
-    Drift,
-}
-
-/// A finished operation in the history of a release.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct Record {
-    /// The backend's own revision.
-    pub revision: u64,
-    /// The package revision that it was made for.
-    pub package_revision: u64,
-    /// Whether it succeeded.
-    pub succeeded: bool,
-}
-
-impl Record {
-    /// Backend revision `revision`, made for `package_revision`.
-    pub fn new(revision: u64, package_revision: u64, succeeded: bool) -> Self {
-        Self {
-            revision,
-            package_revision,
-            succeeded,
-        }
-    }
-}
-
-/// What a backend can do; data, so that nobody has to ask which backend it is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Capabilities {
-    /// [`Backend::rollback`] works. Without it a failed upgrade is always fixed forward.
-    pub rollback: bool,
-    /// Charts may come from a package tree ([`ChartSource::Tree`]).
-    pub trees: bool,
-    /// The operator itself applies the objects; otherwise it only hands the component to another controller.
-    pub synchronous: bool,
-}
-
-/// How far a call came.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Outcome {
-    /// The release settled and everything in it is healthy.
-    Ready {
-        /// The backend's own revision of the release, the one to roll back to later.
-        revision: u64,
-    },
-    /// Under way; ask again.
-    Waiting {
-        /// What is being waited for, for a person: objects and why they are not ready.
-        message: String,
-        /// When looking again makes sense.
-        check_after: Duration,
-    },
-    /// Tried and failed, for good; only a new revision can try again.
-    Failed {
-        /// The backend's own revision, when one was recorded.
-        revision: Option<u64>,
-        /// Why, naming object and field where there is one.
-        message: String,
-        /// The same chart and values will fail again: only a change of one of them can help.
-        permanent: bool,
-    },
-    /// Nothing is left of the release.
-    Gone,
-}
-
-/// How a release stands.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct State {
-    /// Where it is in its life.
-    pub phase: Phase,
-    /// The backend's newest revision; `None` if another release has taken over some of its objects.
-    pub revision: Option<u64>,
-    /// The package revision on whose behalf the newest backend revision was made.
-    pub package_revision: Option<u64>,
-    /// The revisions that can be rolled back to, ascending.
-    pub restorable: Vec<u64>,
-    /// For a person: why it is in this phase.
-    pub message: String,
-}
-
-impl State {
-    /// The state of a release that does not exist.
-    pub fn absent() -> Self {
-        Self {
-            phase: Phase::Absent,
-            revision: None,
-            package_revision: None,
-            restorable: Vec::new(),
-            message: "not installed".to_owned(),
-        }
-    }
-
-    /// Whether the release is settled and healthy at exactly this backend revision.
-    pub fn is_ready_at(&self, revision: u64) -> bool {
-        self.phase == Phase::Ready && self.revision == Some(revision)
-    }
-}
-
-/// Where a release is in its life.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Phase {
-    /// No such release.
-    Absent,
-    /// Settled.
-    Ready,
-    /// An operation is under way.
-    Progressing,
-    /// The last operation failed.
-    Failed,
-    /// A release of that name exists and does not belong to the package.
-    Foreign,
 }

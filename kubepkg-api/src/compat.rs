@@ -1,7 +1,10 @@
 //! Released types that [`crate::v1`] replaces.
 
+#![allow(deprecated, reason = "this module implements the deprecated items")]
+
 mod convert;
 pub mod extended;
+pub mod hub;
 mod kinds;
 mod package;
 mod package_set;

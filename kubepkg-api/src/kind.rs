@@ -5,7 +5,7 @@
 
 use kube::Resource;
 use kube::core::ClusterResourceScope;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use crate::group::ApiGroup;
 
@@ -33,25 +33,18 @@ pub trait Kind: Resource<DynamicType = ApiGroup, Scope = ClusterResourceScope> +
     }
 }
 
-/// The JSON form of an object.
-#[derive(Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct Envelope<M, B> {
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub api_version: String,
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub kind: String,
-    #[serde(default)]
-    pub metadata: M,
-    #[serde(flatten)]
-    pub body: B,
-}
-
+/// The JSON form of an object's known fields.
 #[derive(Serialize)]
-pub(crate) struct Body<Spec, Status> {
-    pub spec: Spec,
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Envelope<'a, Spec, Status> {
+    #[serde(skip_serializing_if = "str::is_empty")]
+    pub api_version: &'a str,
+    #[serde(skip_serializing_if = "str::is_empty")]
+    pub kind: &'a str,
+    pub metadata: &'a kube::core::ObjectMeta,
+    pub spec: &'a Spec,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub status: Option<Status>,
+    pub status: Option<&'a Status>,
 }
 
 macro_rules! kind {
@@ -89,10 +82,11 @@ macro_rules! kind {
         impl ::serde::Serialize for $name {
             fn serialize<S: ::serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
                 let known = $crate::kind::Envelope {
-                    api_version: self.api_version.clone(),
-                    kind: self.kind.clone(),
+                    api_version: &self.api_version,
+                    kind: &self.kind,
                     metadata: &self.metadata,
-                    body: $crate::kind::Body { spec: &self.spec, status: self.status.as_ref() },
+                    spec: &self.spec,
+                    status: self.status.as_ref(),
                 };
                 self.unknown.write(&known, serializer)
             }
@@ -101,16 +95,21 @@ macro_rules! kind {
         impl<'de> ::serde::Deserialize<'de> for $name {
             fn deserialize<D: ::serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
                 #[derive(::serde::Serialize, ::serde::Deserialize)]
-                struct Body {
+                struct Known {
+                    #[serde(default, rename = "apiVersion")]
+                    api_version: String,
+                    #[serde(default)]
+                    kind: String,
+                    #[serde(default)]
+                    metadata: ::kube::core::ObjectMeta,
                     $(#[$spec_attr])*
                     spec: $spec,
                     status: Option<$status>,
                 }
 
-                let $crate::kind::Envelope { api_version, kind, metadata, body } =
-                    ::serde::Deserialize::deserialize(deserializer)?;
-                let (Body { spec, status }, unknown) =
-                    $crate::unknown::Unknown::read(&body).map_err(::serde::de::Error::custom)?;
+                let document = ::serde::Deserialize::deserialize(deserializer)?;
+                let (Known { api_version, kind, metadata, spec, status }, unknown) =
+                    $crate::unknown::Unknown::read(&document).map_err(::serde::de::Error::custom)?;
                 Ok(Self { api_version, kind, metadata, spec, status, unknown })
             }
         }

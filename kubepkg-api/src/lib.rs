@@ -33,7 +33,6 @@ pub mod canonical;
 pub mod condition;
 pub mod conflict;
 pub mod crd;
-pub mod hub;
 pub mod keys;
 pub mod reason;
 pub mod shape;
@@ -82,8 +81,9 @@ pub use source::{
 };
 pub use validate::InvalidSpec;
 
+#[allow(deprecated, reason = "released paths")]
 pub use compat::{
     Cluster, ComponentOverride, Desired, Package, PackageRevision, PackageSet, PackageSetSpec,
     PackageSetStatus, PackageSource, PackageSpec, PackageStatus, Repository, RepositorySpec,
-    RepositoryStatus, SetPackage, SetRepository, extended, set_change, settings,
+    RepositoryStatus, SetPackage, SetRepository, extended, hub, set_change, settings,
 };

@@ -42,9 +42,13 @@ impl Unknown {
                 .try_fold(document, |value, key| child(value, key));
             fields.extend(value.map(|value| (path, value.clone())));
         };
-        let typed: T =
-            serde_path_to_error::deserialize(serde_ignored::Deserializer::new(document, &mut keep))
-                .map_err(|error| error.to_string())?;
+        let decoded =
+            serde_path_to_error::deserialize(serde_ignored::Deserializer::new(document, &mut keep));
+        // A misspelled field is the usual cause of a missing one.
+        let typed: T = decoded.map_err(|error| match fields.last() {
+            Some((path, _)) => format!("{error}; unknown field {}", path.join(".")),
+            None => error.to_string(),
+        })?;
         let known = if fields.is_empty() {
             Value::Null
         } else {

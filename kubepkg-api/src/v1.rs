@@ -3,6 +3,8 @@
 //! An object keeps the fields that this version does not know, so it is safe to get, edit and replace.
 //! The types are non-exhaustive: start from `Default` or `new` and assign fields.
 
+pub mod hub;
+
 pub use crate::cluster::{Cluster, ClusterSpec, ClusterStatus, SecretKeyRef};
 pub use crate::component::{
     ChartRef, Component, HealthCheckExpr, Install, InstallPhase, ReadyWhen, UpgradeCrds,

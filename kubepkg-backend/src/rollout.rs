@@ -46,7 +46,7 @@ pub struct Rollout {
     /// The `install.waitStrategy` of the component being applied.
     pub wait_strategy: Option<kubepkg_api::WaitStrategy>,
     /// The patches of the component being applied; empty unless the backend supports them.
-    pub patches: Vec<kubepkg_api::settings::ObjectPatch>,
+    pub patches: Vec<kubepkg_api::v1::ObjectPatch>,
     /// The values that must not be logged.
     pub secrets: Redactor,
     /// The version of the package that is being applied or restored, for the release records.

@@ -39,7 +39,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
             return Err(error.to_string().into());
         }
         if built.charts().is_empty() {
-            let digest = kubepkg_api::spec_digest(&built.source().spec)?;
+            let digest = kubepkg_api::spec_digest(&built.package_source().spec)?;
             let mut published = index["packages"][name]["versions"]
                 .as_array()
                 .into_iter()

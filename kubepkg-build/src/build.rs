@@ -1,6 +1,7 @@
 //! Building a recipe: for each chart its sources, values, overlay and steps, then the PackageSource.
 
-use kubepkg_api::{PackageSource, Requirement};
+use kubepkg_api::v1::PackageSource;
+use kubepkg_api::{Kind as _, Requirement};
 use kubepkg_source::tree::Tree;
 
 use crate::assemble::{self, Assembler};
@@ -36,6 +37,7 @@ impl Builder {
         let mut built = BuiltPackage {
             name: recipe.name().to_owned(),
             source: self.package_source(recipe, &sources),
+            released: std::sync::OnceLock::new(),
             charts: Vec::new(),
             warnings: source_warnings(recipe, &sources),
         };
@@ -118,18 +120,13 @@ impl Builder {
                 }
             }
         }
-        PackageSource {
-            api_version: self.group.api_version(),
-            kind: "PackageSource".to_owned(),
-            metadata: k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta {
-                name: Some(recipe.name().to_owned()),
-                labels: recipe.metadata.labels.clone(),
-                annotations: recipe.metadata.annotations.clone(),
-                ..Default::default()
-            },
-            spec,
-            status: None,
-        }
+        let mut source = PackageSource::new(&self.group, recipe.name(), spec);
+        source.metadata.labels.clone_from(&recipe.metadata.labels);
+        source
+            .metadata
+            .annotations
+            .clone_from(&recipe.metadata.annotations);
+        source
     }
 }
 

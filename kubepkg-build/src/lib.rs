@@ -5,6 +5,7 @@ mod assemble;
 mod build;
 mod builder;
 pub mod builtin;
+mod compat;
 mod contents;
 mod disk;
 mod error;

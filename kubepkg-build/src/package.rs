@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use kubepkg_api::{Digest, PackageSource};
+use kubepkg_api::Digest;
+use kubepkg_api::v1::PackageSource;
 use kubepkg_helm::Chart;
 use kubepkg_source::tree::Tree;
 
@@ -16,13 +17,15 @@ use crate::recipe::Recipe;
 pub struct BuiltPackage {
     pub(crate) name: String,
     pub(crate) source: PackageSource,
+    #[allow(deprecated, reason = "the deprecated `source` returns a reference")]
+    pub(crate) released: std::sync::OnceLock<Box<kubepkg_api::PackageSource>>,
     pub(crate) charts: Vec<BuiltChart>,
     pub(crate) warnings: Vec<Diagnostic>,
 }
 
 impl BuiltPackage {
     /// The PackageSource, without chart locations.
-    pub fn source(&self) -> &PackageSource {
+    pub fn package_source(&self) -> &PackageSource {
         &self.source
     }
 

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use kubepkg_api::{ChartRef, Digest, PackageSource, keys};
+use kubepkg_api::v1::PackageSource;
+use kubepkg_api::{ChartRef, Digest, keys};
 use kubepkg_source::tree::Tree;
 use kubepkg_source::{ChartLocation, Manifest, OciReference, media_type};
 use oci_spec::image::{self as oci, Descriptor, ImageManifestBuilder, MediaType};
@@ -21,12 +22,14 @@ const CONTENT_DIGEST: &str = "dev.kubepkg.content.digest";
 pub struct PublishedPackage {
     id: String,
     source: PackageSource,
+    #[allow(deprecated, reason = "the deprecated `source` returns a reference")]
+    pub(crate) released: std::sync::OnceLock<Box<kubepkg_api::PackageSource>>,
     pushed: usize,
 }
 
 impl PublishedPackage {
     /// The PackageSource, with every chart pinned by digest.
-    pub fn source(&self) -> &PackageSource {
+    pub fn package_source(&self) -> &PackageSource {
         &self.source
     }
 
@@ -266,6 +269,7 @@ impl Builder {
         Ok(PublishedPackage {
             id: package.id(),
             source,
+            released: std::sync::OnceLock::new(),
             pushed: uploads.len() - queued,
         })
     }

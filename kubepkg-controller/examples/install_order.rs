@@ -1,5 +1,7 @@
 //! Computes the releases of a package and their order, without a cluster.
 
+#![allow(deprecated, reason = "not moved to v1 yet")]
+
 use std::io::{Write as _, stdout};
 
 use kubepkg_api::{ApiGroup, Kind as _, Package, PackageSourceSpec, PackageSpec};

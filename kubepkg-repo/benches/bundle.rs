@@ -70,7 +70,7 @@ async fn run_step(step: &str, charts: &Charts) -> Result {
             .write(path, charts, now, &progress)
             .await?;
     } else {
-        let policy = ImportPolicy::new(measure::repository()?.spec, Admission::default());
+        let policy = ImportPolicy::trusting(measure::repository()?.spec, Admission::default());
         let verified = Bundle::open(path)?.verify(&policy, now, &progress).await?;
         verified.push(charts, &step.parse()?, &progress).await?;
     }
@@ -84,7 +84,7 @@ async fn with_bundle(image: &str) -> Result<((f64, f64), (f64, f64))> {
         DockerRegistry::start()?,
         IndexBuilder::default(),
     );
-    builder.add("app", serde_json::from_value(json!({ "metadata": { "name": "app" }, "spec": { "version": "1.0.0", "images": [image] } }))?)?;
+    builder.insert("app", serde_json::from_value(json!({ "metadata": { "name": "app" }, "spec": { "version": "1.0.0", "images": [image] } }))?)?;
     measure::publish(builder, directory.path()).await?;
     Ok((
         measure::child("create", directory.path())?,

@@ -73,7 +73,7 @@ fn sources(count: u32) -> Result<IndexBuilder> {
                 "components": [{ "name": name, "chart": chart, "install": { "namespace": name, "releaseName": name } }],
             }],
         });
-        builder.add(
+        builder.insert(
             &name,
             serde_json::from_value(json!({ "metadata": { "name": name }, "spec": spec }))?,
         )?;

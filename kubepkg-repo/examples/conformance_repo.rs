@@ -4,8 +4,8 @@
 use std::path::PathBuf;
 
 use jiff::Timestamp;
-use kubepkg_api::extended::{Repository, RepositorySpec};
-use kubepkg_api::{ApiGroup, Kind, PackageSource};
+use kubepkg_api::v1::{PackageSource, Repository, RepositorySpec};
+use kubepkg_api::{ApiGroup, Kind};
 use kubepkg_repo::{Admission, IndexBuilder, Loader, PublicKey, Transports};
 use kubepkg_source::{Remote, SourceOptions};
 
@@ -29,14 +29,14 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     )
     .with_local_files();
     let accepted = loader
-        .load(&Repository::new(&group, "main", spec), Timestamp::now())
+        .fetch(&Repository::new(&group, "main", spec), Timestamp::now())
         .await?;
 
     // Adding each version again puts it through validation and the immutability check.
     let (mut builder, mut versions) = (IndexBuilder::merging(accepted.index())?, 0);
     for package in accepted.index().packages() {
         for release in package.releases() {
-            builder.add(
+            builder.insert(
                 package.name(),
                 PackageSource::new(&group, package.name(), release.spec().clone()),
             )?;

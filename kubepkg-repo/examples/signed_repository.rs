@@ -2,8 +2,8 @@
 #![allow(clippy::print_stdout)]
 
 use jiff::Timestamp;
-use kubepkg_api::extended::{Repository, RepositorySpec};
-use kubepkg_api::{ApiGroup, Kind, PackageSource, PackageSourceSpec};
+use kubepkg_api::v1::{PackageSource, Repository, RepositorySpec};
+use kubepkg_api::{ApiGroup, Kind, PackageSourceSpec};
 use kubepkg_repo::{Admission, Catalog, IndexBuilder, Loader, PrivateKey, Transports, write_index};
 use kubepkg_source::{Remote, SourceOptions};
 
@@ -20,7 +20,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
             version: version.to_owned(),
             ..Default::default()
         };
-        builder.add("example", PackageSource::new(&group, "platform", spec))?;
+        builder.insert("example", PackageSource::new(&group, "platform", spec))?;
     }
     let path = site.path().join("index.yaml");
     write_index(&path, &builder.build(Timestamp::now(), None)?, &[&key]).await?;
@@ -35,7 +35,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     )
     .with_local_files();
     let accepted = loader
-        .load(&Repository::new(&group, "main", spec), Timestamp::now())
+        .fetch(&Repository::new(&group, "main", spec), Timestamp::now())
         .await?;
     let catalog = Catalog::new([accepted], Admission::default());
     println!(

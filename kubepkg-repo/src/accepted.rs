@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use jiff::{SignedDuration, Timestamp};
-use kubepkg_api::extended::{RepositorySpec, RepositoryStatus};
 use kubepkg_api::reason::ExpiryReason;
+use kubepkg_api::v1::{RepositorySpec, RepositoryStatus};
 
 use crate::download::{Files, ROOT_FILE, root_file};
 use crate::index::Index;
@@ -132,7 +132,7 @@ pub struct Expiry {
 
 impl Expiry {
     /// The most urgent warning about what a Repository has accepted.
-    pub fn of(status: &RepositoryStatus, now: Timestamp) -> Option<Self> {
+    pub fn of_status(status: &RepositoryStatus, now: Timestamp) -> Option<Self> {
         let [generated, index, root] = [
             &status.index_generated,
             &status.index_expires,

@@ -5,7 +5,8 @@ use std::path::Path;
 
 use futures::{StreamExt, TryStreamExt, stream};
 use jiff::Timestamp;
-use kubepkg_api::{OciUrl, PackageName, PackageSource, PackageSourceSpec, SourceKind, chain, keys};
+use kubepkg_api::v1::PackageSource;
+use kubepkg_api::{OciUrl, PackageName, PackageSourceSpec, SourceKind, chain, keys};
 use kubepkg_source::{Charts, FetchError};
 use serde_json::{Map, Value, json};
 
@@ -92,7 +93,7 @@ impl IndexBuilder {
     ///
     /// # Errors
     /// The source is invalid, has no exact version, uses an unpinned tree or was already added.
-    pub fn add(&mut self, origin: &str, source: PackageSource) -> Result<(), BuildError> {
+    pub fn insert(&mut self, origin: &str, source: PackageSource) -> Result<(), BuildError> {
         let invalid = invalid(origin);
         let name = PackageName::new(source.metadata.name.as_deref().unwrap_or_default())
             .map_err(|error| invalid(format!("metadata.name: {error}")))?;
@@ -118,11 +119,11 @@ impl IndexBuilder {
     /// Adds the PackageSources in all `*.yaml` and `*.yml` files under a directory.
     ///
     /// # Errors
-    /// A file is unreadable or malformed, or [`IndexBuilder::add`] refuses a source.
+    /// A file is unreadable or malformed, or [`IndexBuilder::insert`] refuses a source.
     pub fn add_dir(&mut self, directory: &Path) -> Result<(), BuildError> {
         for path in sources::yaml_files(directory)? {
             for (origin, source) in sources::decode(&path, &file::read(&path, MAX_INDEX)?)? {
-                self.add(&origin, source)?;
+                self.insert(&origin, source)?;
             }
         }
         Ok(())

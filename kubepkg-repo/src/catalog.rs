@@ -170,6 +170,13 @@ impl Catalog {
             }),
         }
     }
+
+    /// Lets `remote` reach without TLS the registries that the repositories name for that.
+    pub fn allow_plain_http(&self, remote: &kubepkg_source::Remote) {
+        for repository in self.repositories() {
+            remote.set_plain_http(repository.name(), repository.plain_http_registries());
+        }
+    }
 }
 
 impl<'a> Offer<'a> {

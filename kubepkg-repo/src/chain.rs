@@ -1,6 +1,6 @@
 //! Follows the chain of roots from the pinned keys, or from the root accepted last, to the current root.
 
-use kubepkg_api::extended::RepositoryStatus;
+use kubepkg_api::v1::RepositoryStatus;
 
 use crate::download::{Downloads, ROOT_FILE, root_file};
 use crate::load_error::LoadError;

@@ -7,6 +7,7 @@ mod builder;
 pub mod bundle;
 mod catalog;
 mod chain;
+mod compat;
 mod download;
 mod file;
 mod index;

@@ -8,8 +8,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use kubepkg_api::extended::{Repository, RepositoryStatus};
-use kubepkg_api::{Digest, RepositorySpec};
+use kubepkg_api::Digest;
+use kubepkg_api::v1::{Repository, RepositorySpec, RepositoryStatus};
 use kubepkg_source::Remote;
 
 use crate::accepted::Accepted;
@@ -65,14 +65,14 @@ impl Loader {
     ///
     /// # Errors
     /// A file is unavailable, malformed, untrusted, expired, or older than the Repository's status records.
-    pub async fn load(
+    pub async fn fetch(
         &self,
         repository: &Repository,
         now: Timestamp,
     ) -> Result<Accepted, LoadError> {
         let mut repository = repository.clone();
         repository.status.get_or_insert_default().root.clear();
-        self.refresh(&mut repository, None, now).await
+        self.update(&mut repository, None, now).await
     }
 
     /// Loads a repository again and records what was accepted in its status, which the caller must store.
@@ -80,8 +80,8 @@ impl Loader {
     /// The chain of roots continues from the recorded root, and requests are conditional on `previous`.
     ///
     /// # Errors
-    /// As [`Loader::load`]. A verified new root is recorded even then, so the keys it revokes stay revoked.
-    pub async fn refresh(
+    /// As [`Loader::fetch`]. A verified new root is recorded even then, so the keys it revokes stay revoked.
+    pub async fn update(
         &self,
         repository: &mut Repository,
         previous: Option<&Accepted>,

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use kubepkg_api::PackageSource;
+use kubepkg_api::v1::PackageSource;
 use kubepkg_yaml::{DocumentText, Limits, YamlError};
 
 use crate::file::FileError;
@@ -71,18 +71,17 @@ fn decode_document(document: &DocumentText<'_>) -> Result<Option<PackageSource>,
     if value["kind"] != "PackageSource" {
         return Ok(None);
     }
-    let mut unknown = None;
-    let mut note =
-        |path: serde_ignored::Path<'_>| unknown = Some(path.to_string().replace(".?", ""));
-    let decoded =
-        serde_path_to_error::deserialize(serde_ignored::Deserializer::new(&value, &mut note));
-    match (decoded, unknown) {
-        (_, Some(field)) => Err((line_of(document, &field), format!("unknown field {field}"))),
-        (Err(error), None) => Err((
-            line_of(document, &error.path().to_string()),
-            error.to_string(),
-        )),
-        (Ok(source), None) => Ok(Some(source)),
+    let source: PackageSource = serde_json::from_value(value).map_err(|error| {
+        // The message starts with the path.
+        let text = error.to_string();
+        (
+            line_of(document, text.split(": ").next().unwrap_or_default()),
+            text,
+        )
+    })?;
+    match source.unknown_fields().pop() {
+        Some(field) => Err((line_of(document, &field), format!("unknown field {field}"))),
+        None => Ok(Some(source)),
     }
 }
 

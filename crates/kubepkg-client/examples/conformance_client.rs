@@ -38,7 +38,7 @@ fn is_sound(catalog: &Catalog, requests: &[Request], plan: &[Resolved]) -> bool 
                 })
         }) && !earlier.iter().any(|other| clash(package, other))
             && catalog
-                .select(&package.name, &package.spec.version, None)
+                .select(&package.name, &package.package.version, None)
                 .is_ok_and(|selected| *selected.release.spec() == package.source)
     };
     plan.iter().enumerate().all(is_installable)

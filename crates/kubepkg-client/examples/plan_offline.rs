@@ -4,17 +4,18 @@
 #![allow(clippy::print_stdout, reason = "example")]
 
 use kubepkg_api::ApiGroup;
-use kubepkg_client::{Planner, View, read_sources};
+use kubepkg_client::{Inventory, Planner, read_sources};
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let paths: Vec<_> = std::env::args_os().skip(1).map(Into::into).collect();
-    let mut view = View::default();
+    let mut view = Inventory::default();
     let mut requests = Vec::new();
     for file in read_sources(&paths, &ApiGroup::default())? {
-        view.sources.insert(file.name.to_string(), file.decode()?);
+        view.sources_mut()
+            .insert(file.name.to_string(), file.parse()?);
         requests.push(file.name.into());
     }
-    for package in Planner::new(&view).plan(&requests)?.packages() {
+    for package in Planner::of(&view).plan(&requests)?.packages() {
         println!(
             "{} {} after {:?}",
             package.name, package.source.version, package.requires

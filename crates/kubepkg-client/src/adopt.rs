@@ -164,7 +164,7 @@ impl Installer {
         package
             .annotations
             .insert(keys::ADOPT, Some("true".to_owned()));
-        package.spec.repository = package.repository.clone().unwrap_or_default();
+        package.package.repository = package.repository.clone().unwrap_or_default();
         let components = self.take_over(package, placements).await?;
         let changes_version = !is_running(&package.source, &components);
         Ok(Adoption {
@@ -224,7 +224,7 @@ impl Installer {
                 return Err(refuse("was not found".to_owned()));
             }
             let entry = package
-                .spec
+                .package
                 .components
                 .entry(default.component)
                 .or_default();
@@ -237,7 +237,7 @@ impl Installer {
             }
             components.push(AdoptedComponent { placement, found });
         }
-        package.spec = package.spec.without_defaults();
+        package.set_package(package.package.without_defaults());
         Ok(components)
     }
 }

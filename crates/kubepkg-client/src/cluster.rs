@@ -8,21 +8,19 @@ use std::fmt::Debug;
 
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::api::{
-    DeleteParams, ListParams, Patch, PatchParams, PostParams, Preconditions, ValidationDirective,
+    DeleteParams, ListParams, Patch, PatchParams, PostParams, Preconditions, PropagationPolicy,
+    ValidationDirective,
 };
 use kube::{Api, Client, Resource, ResourceExt as _};
-use kubepkg_api::settings::PackageSettings;
-use kubepkg_api::{
-    ApiGroup, Guarded, Kind as _, OperatorProfile, Package, PackageRevision, PackageSource,
-    VERSION, extended, keys,
-};
+use kubepkg_api::v1::{Package, PackageRevision, PackageSource};
+use kubepkg_api::{ApiGroup, Guarded, Kind as _, OperatorProfile, VERSION, keys};
 use kubepkg_controller::package::Platform;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use crate::error::{ClientError, failed};
-use crate::view::View;
+use crate::inventory::Inventory;
 
 /// The name under which writes are recorded.
 const FIELD_MANAGER: &str = "kubepkg";
@@ -121,10 +119,12 @@ impl Cluster {
     ///
     /// # Errors
     /// [`ClientError::Request`].
-    pub async fn view(&self) -> Result<(View, Vec<String>), ClientError> {
-        self.view_with_settings()
-            .await
-            .map(|(view, _, warnings)| (view, warnings))
+    pub async fn inventory(&self) -> Result<(Inventory, Vec<String>), ClientError> {
+        let (mut inventory, mut warnings) = self.offered().await?;
+        let revisions = self.list::<PackageRevision>(ListParams::default()).await?;
+        warnings.extend(revisions.warnings);
+        *inventory.revisions_mut() = revisions.objects;
+        Ok((inventory, warnings))
     }
 
     /// The settings of the cluster's operator; the defaults if this user cannot read them.
@@ -136,32 +136,15 @@ impl Cluster {
             .unwrap_or_default()
     }
 
-    pub(crate) async fn view_with_settings(
-        &self,
-    ) -> Result<(View, BTreeMap<String, PackageSettings>, Vec<String>), ClientError> {
-        let packages = self
-            .list::<extended::Package>(ListParams::default())
-            .await?;
+    /// An inventory without revisions.
+    pub(crate) async fn offered(&self) -> Result<(Inventory, Vec<String>), ClientError> {
+        let packages = self.list::<Package>(ListParams::default()).await?;
         let sources = self.list::<PackageSource>(ListParams::default()).await?;
-        let warnings = packages
-            .warnings
-            .into_iter()
-            .chain(sources.warnings)
-            .collect();
-        let (packages, settings) = packages
-            .objects
-            .into_iter()
-            .map(|(name, package)| {
-                let (package, settings) = package.into_parts();
-                ((name.clone(), package), (name, settings))
-            })
-            .unzip();
-        let view = View {
-            packages,
-            sources: sources.objects,
-            served: self.served.clone(),
-        };
-        Ok((view, settings, warnings))
+        let mut inventory = Inventory::default();
+        *inventory.packages_mut() = packages.objects;
+        *inventory.sources_mut() = sources.objects;
+        inventory.served_mut().clone_from(&self.served);
+        Ok((inventory, [packages.warnings, sources.warnings].concat()))
     }
 
     /// All objects of a kind.
@@ -210,18 +193,24 @@ impl Cluster {
     ///
     /// # Errors
     /// [`ClientError::Request`].
-    pub async fn package(&self, name: &str) -> Result<Option<Package>, ClientError> {
+    pub async fn get_package(&self, name: &str) -> Result<Option<Package>, ClientError> {
         self.api()
             .get_opt(name)
             .await
             .map_err(failed(format!("get package {name}")))
     }
 
+    pub(crate) async fn existing(&self, name: &str) -> Result<Package, ClientError> {
+        self.get_package(name)
+            .await?
+            .ok_or_else(|| ClientError::NoPackage(name.to_owned()))
+    }
+
     /// The revisions of a package, oldest first.
     ///
     /// # Errors
     /// [`ClientError::Request`].
-    pub async fn revisions(
+    pub async fn list_revisions(
         &self,
         package: &str,
     ) -> Result<(Vec<PackageRevision>, Vec<String>), ClientError> {
@@ -251,29 +240,6 @@ impl Cluster {
             .create(&params, object)
             .await
             .map_err(failed(format!("create {kind} {name}")))
-    }
-
-    /// Changes fields of a Package, unless someone else changed it since it was read.
-    ///
-    /// # Errors
-    /// [`ClientError::Request`].
-    pub async fn patch(
-        &self,
-        package: &Package,
-        mut fields: Value,
-        dry_run: bool,
-    ) -> Result<Package, ClientError> {
-        let name = package.name_any();
-        if let Some(object) = fields.as_object_mut() {
-            let metadata = object.entry("metadata").or_insert_with(|| json!({}));
-            if let Some(metadata) = metadata.as_object_mut() {
-                metadata.insert(
-                    "resourceVersion".to_owned(),
-                    json!(package.metadata.resource_version),
-                );
-            }
-        }
-        self.change(&name, &Patch::Merge(fields), dry_run).await
     }
 
     /// Sets one annotation, whatever else has changed.
@@ -320,7 +286,12 @@ impl Cluster {
     ///
     /// # Errors
     /// [`ClientError::Request`].
-    pub async fn delete(&self, package: &Package, dry_run: bool) -> Result<(), ClientError> {
+    pub async fn delete_package(
+        &self,
+        package: &Package,
+        propagation_policy: Option<PropagationPolicy>,
+        dry_run: bool,
+    ) -> Result<(), ClientError> {
         let name = package.name_any();
         let preconditions = package.metadata.uid.clone().map(|uid| Preconditions {
             uid: Some(uid),
@@ -329,6 +300,7 @@ impl Cluster {
         let params = DeleteParams {
             dry_run,
             preconditions,
+            propagation_policy,
             ..DeleteParams::default()
         };
         let deleted = self.api::<Package>().delete(&name, &params).await;
@@ -341,7 +313,7 @@ impl Cluster {
     ///
     /// # Errors
     /// [`ClientError::Request`].
-    pub async fn apply_source(
+    pub async fn write_source(
         &self,
         name: &str,
         document: &Value,

@@ -6,7 +6,8 @@
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use kubepkg_api::{ApiGroup, DEPRECATED_VERSIONS, PackageName, PackageSource, VERSION};
+use kubepkg_api::v1::PackageSource;
+use kubepkg_api::{ApiGroup, DEPRECATED_VERSIONS, PackageName, VERSION};
 use kubepkg_yaml::Limits;
 use serde_json::Value;
 
@@ -31,16 +32,10 @@ impl SourceFile {
     ///
     /// # Errors
     /// [`ClientError::Document`].
-    pub fn decode(&self) -> Result<PackageSource, ClientError> {
-        let mut unknown = None;
-        let mut note =
-            |path: serde_ignored::Path<'_>| unknown = Some(path.to_string().replace(".?", ""));
-        let decoded = serde_path_to_error::deserialize(serde_ignored::Deserializer::new(
-            &self.document,
-            &mut note,
-        ));
-        let source: PackageSource = decoded.map_err(|error| self.problem(error))?;
-        if let Some(field) = unknown {
+    pub fn parse(&self) -> Result<PackageSource, ClientError> {
+        let source: PackageSource =
+            serde_json::from_value(self.document.clone()).map_err(|error| self.problem(error))?;
+        if let Some(field) = source.unknown_fields().pop() {
             return Err(self.problem(format!("unknown field {field}")));
         }
         source
@@ -280,7 +275,7 @@ mod tests {
         let text = "apiVersion: kubepkg.dev/v1\nkind: PackageSource\nmetadata: {name: a}\nspec: {versoin: 1.0.0}";
         let sources = parse(Path::new("x.yaml"), text.as_bytes(), &ApiGroup::default()).unwrap();
         assert_eq!(
-            sources[0].decode().unwrap_err().to_string(),
+            sources[0].parse().unwrap_err().to_string(),
             "x.yaml, document 1: unknown field spec.versoin"
         );
     }

@@ -8,7 +8,8 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
-use kubepkg_api::{Package, PackageReason, condition, keys};
+use kubepkg_api::v1::Package;
+use kubepkg_api::{PackageReason, condition, keys};
 
 /// The end state of a change, for [`Cluster::wait`](crate::Cluster::wait).
 #[derive(Clone, Debug, Default)]
@@ -17,7 +18,12 @@ pub struct Goals(pub(crate) BTreeMap<String, Goal>);
 impl Goals {
     /// Adds that `package` is ready at its current generation, running `version` if given. For a change that does not
     /// raise the generation, pass the Package as it was `before`: its old condition then does not count.
-    pub fn ready(&mut self, package: &Package, version: Option<&str>, before: Option<&Package>) {
+    pub fn expect_ready(
+        &mut self,
+        package: &Package,
+        version: Option<&str>,
+        before: Option<&Package>,
+    ) {
         let goal = Goal::Ready {
             generation: package.metadata.generation.unwrap_or_default(),
             version: version.map(str::to_owned),
@@ -27,7 +33,7 @@ impl Goals {
     }
 
     /// Adds that `package` no longer exists.
-    pub fn gone(&mut self, package: &Package) {
+    pub fn expect_gone(&mut self, package: &Package) {
         self.0
             .insert(package.name_any(), Goal::Gone { uid: package.uid() });
     }
@@ -148,7 +154,7 @@ fn judge_ready(
 }
 
 /// A Package's `Ready` condition.
-pub fn ready(package: &Package) -> Option<&Condition> {
+pub(crate) fn ready(package: &Package) -> Option<&Condition> {
     condition::find(&package.status.as_ref()?.conditions, keys::READY)
 }
 

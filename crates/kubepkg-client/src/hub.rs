@@ -7,7 +7,9 @@ mod members;
 mod plan;
 mod requirements;
 
+#[allow(deprecated, reason = "released path")]
+pub use crate::compat::register;
 pub use error::HubError;
 pub use kubeconfig::MemberConfig;
-pub use members::{Registration, register, sets_on, unregister};
+pub use members::{Registration, sets_on, unregister};
 pub use plan::{ClusterPlan, ObjectPlan, SetPlan, plan};

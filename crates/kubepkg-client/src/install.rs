@@ -1,30 +1,26 @@
 //! Applies a plan: writes PackageSources from files, then one Package for each step.
 
-use std::collections::BTreeMap;
-
 use kube::ResourceExt as _;
-use kube::api::Patch;
-use kubepkg_api::settings::PackageSettings;
-use kubepkg_api::{Kind as _, OperatorProfile, Package, PackageSpec};
-use serde_json::{Value, json};
+use kubepkg_api::v1::{Package, PackageSpec};
+use kubepkg_api::{Kind as _, OperatorProfile};
 
 use crate::cluster::Cluster;
-use crate::error::{ClientError, failed};
+use crate::edit::check_stored;
+use crate::error::ClientError;
 use crate::files::SourceFile;
 use crate::goal::Goals;
+use crate::inventory::{Inventory, repository_of};
 use crate::plan::{Planner, Proposal, Resolved};
 use crate::repositories::Repositories;
-use crate::view::{View, repository_of};
 
 /// A snapshot of a cluster and its repositories, to make a plan from and then apply it.
 #[derive(Debug)]
 pub struct Installer {
     pub(crate) cluster: Cluster,
     pub(crate) repositories: Repositories,
-    before: View,
+    before: Inventory,
     /// With the sources from files.
-    pub(crate) view: View,
-    pub(crate) settings: BTreeMap<String, PackageSettings>,
+    pub(crate) view: Inventory,
     pub(crate) profile: OperatorProfile,
     changed_files: Vec<SourceFile>,
     warnings: Vec<String>,
@@ -36,14 +32,13 @@ impl Installer {
     /// # Errors
     /// [`ClientError::Request`].
     pub async fn new(cluster: &Cluster, repositories: Repositories) -> Result<Self, ClientError> {
-        let (view, settings, mut warnings) = cluster.view_with_settings().await?;
+        let (view, mut warnings) = cluster.inventory().await?;
         warnings.extend_from_slice(repositories.warnings());
         Ok(Self {
             cluster: cluster.clone(),
             repositories,
             before: view.clone(),
             view,
-            settings,
             profile: cluster.profile().await,
             changed_files: Vec::new(),
             warnings,
@@ -65,7 +60,7 @@ impl Installer {
         }
         let checked = self
             .cluster
-            .apply_source(&name, &file.document, true)
+            .write_source(&name, &file.document, true)
             .await?;
         if current.is_none_or(|source| {
             (&source.spec, source.annotations(), source.labels())
@@ -73,7 +68,7 @@ impl Installer {
         }) {
             self.changed_files.push(file);
         }
-        self.view.sources.insert(name, checked);
+        self.view.sources_mut().insert(name, checked);
         Ok(())
     }
 
@@ -107,7 +102,7 @@ impl Installer {
 
     /// A planner for this snapshot.
     pub fn planner(&self) -> Planner<'_> {
-        Planner::new(&self.view)
+        Planner::of(&self.view)
             .before(&self.before)
             .operator(&self.profile)
             .catalog(self.repositories.catalog())
@@ -120,7 +115,7 @@ impl Installer {
     pub async fn check(&self, proposal: &Proposal) -> Result<(), ClientError> {
         for Resolved {
             name,
-            spec,
+            package: spec,
             changes_indirectly,
             ..
         } in proposal.packages()
@@ -131,12 +126,7 @@ impl Installer {
                     .packages
                     .get(name)
                     .is_some_and(|package| package.spec != *spec);
-            if changes
-                && self
-                    .settings
-                    .get(name)
-                    .is_some_and(|settings| settings.suspend)
-            {
+            if changes && spec.suspend {
                 return Err(ClientError::Suspended(name.clone()));
             }
         }
@@ -164,7 +154,7 @@ impl Installer {
         }
         for file in &self.changed_files {
             self.cluster
-                .apply_source(file.name.as_str(), &file.document, dry_run)
+                .write_source(file.name.as_str(), &file.document, dry_run)
                 .await?;
         }
         // Packages that shape others go first, so that those get their shape in their first revision. The rest go in
@@ -180,7 +170,7 @@ impl Installer {
                 Some(package) => self.update(package, resolved, dry_run).await?,
                 None => self.create(resolved, dry_run).await?,
             };
-            goals.ready(
+            goals.expect_ready(
                 &written,
                 Some(resolved.source.version_or_unversioned()),
                 before.filter(|_| resolved.changes_indirectly),
@@ -190,9 +180,10 @@ impl Installer {
     }
 
     async fn create(&self, resolved: &Resolved, dry_run: bool) -> Result<Package, ClientError> {
-        let mut package = Package::new(self.cluster.group(), &resolved.name, resolved.spec.clone());
-        package.annotations_mut().extend(resolved.new_annotations());
-        self.cluster.create(&package, dry_run).await
+        let mut package =
+            Package::new(self.cluster.group(), &resolved.name, PackageSpec::default());
+        resolved.write_to(&mut package);
+        check_stored(&package.spec, self.cluster.create(&package, dry_run).await?)
     }
 
     async fn update(
@@ -201,79 +192,16 @@ impl Installer {
         resolved: &Resolved,
         dry_run: bool,
     ) -> Result<Package, ClientError> {
-        if package.spec == resolved.spec && resolved.annotations.is_empty() {
+        if package.spec == resolved.package && resolved.annotations.is_empty() {
             return Ok(package.clone());
         }
-        let patch = serde_json::from_value(operations(package, resolved))
-            .map_err(kube::Error::SerdeError)
-            .map_err(failed("encode a patch"))?;
-        let result = self
-            .cluster
-            .change(&resolved.name, &Patch::Json(patch), dry_run)
-            .await;
-        if result
-            .as_ref()
-            .is_err_and(|error| error.status_code() == Some(422))
-        {
-            let now = self.cluster.existing(&resolved.name).await?;
-            if (now.uid(), now.metadata.generation) != (package.uid(), package.metadata.generation)
-            {
+        let edit = |now: &mut Package| {
+            if (now.uid(), &now.spec) != (package.uid(), &package.spec) {
                 return Err(ClientError::Stale(resolved.name.clone()));
             }
-        }
-        result
+            resolved.write_to(now);
+            Ok(())
+        };
+        self.cluster.try_edit(&resolved.name, dry_run, edit).await
     }
-}
-
-/// A JSON patch. A merge patch cannot store a null value, and its only precondition, the resource version, changes
-/// with every status update.
-fn operations(package: &Package, resolved: &Resolved) -> Value {
-    let add = |path: &str, value: Value| json!({ "op": "add", "path": path, "value": value });
-    let remove = |path: &str| json!({ "op": "remove", "path": path });
-    let escape = |key: &str| key.replace('~', "~0").replace('/', "~1");
-    let mut operations = vec![
-        json!({ "op": "test", "path": "/metadata/uid", "value": package.metadata.uid }),
-        json!({ "op": "test", "path": "/metadata/generation", "value": package.metadata.generation }),
-    ];
-    let (old, new) = (&package.spec, &resolved.spec);
-    if *old == PackageSpec::default() {
-        operations.push(add("/spec", json!({})));
-    }
-    for (field, old, new) in [
-        ("version", &old.version, &new.version),
-        ("variant", &old.variant, &new.variant),
-    ] {
-        if old != new {
-            let path = format!("/spec/{field}");
-            operations.push(if new.is_empty() {
-                remove(&path)
-            } else {
-                add(&path, json!(new))
-            });
-        }
-    }
-    if old.components.is_empty() && !new.components.is_empty() {
-        operations.push(add("/spec/components", json!({})));
-    }
-    for (name, component) in &new.components {
-        let path = format!("/spec/components/{}", escape(name));
-        match old.components.get(name) {
-            None => operations.push(add(&path, json!(component))),
-            Some(old) if old != component => {
-                operations.push(add(&format!("{path}/values"), json!(component.values)));
-            }
-            Some(_) => {}
-        }
-    }
-    if package.annotations().is_empty() && !resolved.annotations.is_empty() {
-        operations.push(add("/metadata/annotations", json!({})));
-    }
-    for (key, value) in &resolved.annotations {
-        let path = format!("/metadata/annotations/{}", escape(key));
-        operations.push(match value {
-            Some(value) => add(&path, json!(value)),
-            None => remove(&path),
-        });
-    }
-    Value::Array(operations)
 }

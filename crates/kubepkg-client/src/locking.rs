@@ -2,23 +2,22 @@
 
 use std::path::Path;
 
-use kubepkg_api::{
-    DEFAULT_VARIANT, PackageName, PackageSourceSpec, PackageSpec, keys, spec_digest,
-};
+use kubepkg_api::v1::PackageSpec;
+use kubepkg_api::{DEFAULT_VARIANT, PackageName, PackageSourceSpec, keys, spec_digest};
 
 use crate::error::ClientError;
 use crate::files;
 use crate::goal::is_ready;
+use crate::inventory::{Inventory, dependency_reason, stays};
 use crate::lock::{Lock, Locked};
 use crate::plan::Resolved;
-use crate::view::{View, dependency_reason, stays};
 
 impl Lock {
     /// Locks what a cluster runs.
     ///
     /// # Errors
     /// [`ClientError::Lock`] if a package is not ready at the version of its PackageSource, or has an unpinned chart.
-    pub fn of_cluster(view: &View) -> Result<Self, ClientError> {
+    pub fn of_running(view: &Inventory) -> Result<Self, ClientError> {
         let entries = view
             .packages
             .iter()
@@ -65,7 +64,7 @@ impl Lock {
             entry(
                 &package.name,
                 &package.source,
-                &package.spec,
+                &package.package,
                 &package.variant,
                 dependency,
             )

@@ -1,16 +1,15 @@
 //! Operations on installed packages: history, rollback, suspension and removal.
 
 use kube::ResourceExt as _;
-use kube::api::Patch;
-use kubepkg_api::{Package, PackageRevision, keys};
-use serde_json::json;
+use kubepkg_api::keys;
+use kubepkg_api::v1::{Package, PackageRevision};
 
 use crate::cluster::Cluster;
 use crate::error::ClientError;
 use crate::goal::Goals;
+use crate::inventory::Inventory;
 use crate::removal::Removed;
 use crate::revisions;
-use crate::view::View;
 
 /// A requested rollback.
 #[derive(Clone, Debug)]
@@ -37,15 +36,15 @@ pub struct RemoveOptions {
 }
 
 impl Cluster {
-    /// Like [`Cluster::revisions`], but an empty history is an error.
+    /// Like [`Cluster::list_revisions`], but an empty history is an error.
     ///
     /// # Errors
     /// [`ClientError::NoPackage`], [`ClientError::NoRevisions`] or [`ClientError::Request`].
-    pub async fn history(
+    pub async fn revision_history(
         &self,
         name: &str,
     ) -> Result<(Vec<PackageRevision>, Vec<String>), ClientError> {
-        let (revisions, warnings) = self.revisions(name).await?;
+        let (revisions, warnings) = self.list_revisions(name).await?;
         if revisions.is_empty() {
             self.existing(name).await?;
             return Err(ClientError::NoRevisions(name.to_owned()));
@@ -56,7 +55,7 @@ impl Cluster {
     /// Asks the operator to restore a revision: by default the newest applied one before the current.
     ///
     /// # Errors
-    /// [`ClientError::Rollback`], or as [`Cluster::history`].
+    /// [`ClientError::Rollback`], or as [`Cluster::revision_history`].
     pub async fn rollback(
         &self,
         name: &str,
@@ -64,7 +63,7 @@ impl Cluster {
         dry_run: bool,
     ) -> Result<Rollback, ClientError> {
         let package = self.existing(name).await?;
-        let (history, warnings) = self.history(name).await?;
+        let (history, warnings) = self.revision_history(name).await?;
         let from = package
             .status
             .as_ref()
@@ -81,7 +80,7 @@ impl Cluster {
             .annotate(name, keys::ROLLBACK_TO, &to.to_string(), dry_run)
             .await?;
         let mut goals = Goals::default();
-        goals.ready(&patched, None, Some(&package));
+        goals.expect_ready(&patched, None, Some(&package));
         Ok(Rollback {
             from,
             to,
@@ -112,30 +111,29 @@ impl Cluster {
             }
             packages.push(package);
         }
-        let patch = Patch::Merge(json!({"spec": {"suspend": suspend.then_some(true)}}));
+
         let (mut changed, mut goals) = (Vec::new(), Goals::default());
         for before in packages {
-            let after: kubepkg_api::extended::Package =
-                self.change(&before.name_any(), &patch, dry_run).await?;
-            let (after, settings) = after.into_parts();
-            if settings.suspend != suspend {
-                return Err(ClientError::MissingField("spec.suspend"));
-            }
+            let after = self
+                .edit_package(&before.name_any(), dry_run, |package| {
+                    package.spec.suspend = suspend;
+                })
+                .await?;
             changed.extend(
                 (after.metadata.generation != before.metadata.generation).then(|| after.name_any()),
             );
-            goals.ready(&after, None, None);
+            goals.expect_ready(&after, None, None);
         }
         Ok((changed, goals))
     }
 
-    /// Deletes the Packages of a [`removal`](crate::removal::removal) plan for `view`. The operator uninstalls them.
+    /// Deletes the Packages of a [`removal`](Inventory::removal) plan for `view`. The operator uninstalls them.
     ///
     /// # Errors
     /// [`ClientError::Request`].
-    pub async fn remove(
+    pub async fn uninstall(
         &self,
-        view: &View,
+        view: &Inventory,
         plan: &[Removed],
         options: RemoveOptions,
     ) -> Result<Goals, ClientError> {
@@ -148,17 +146,11 @@ impl Cluster {
                 self.annotate::<Package>(name, keys::NO_HOOKS, "true", options.dry_run)
                     .await?;
             }
-            match self.delete(package, options.dry_run).await {
+            match self.delete_package(package, None, options.dry_run).await {
                 Err(error) if error.status_code() != Some(404) => return Err(error),
-                _ => goals.gone(package),
+                _ => goals.expect_gone(package),
             }
         }
         Ok(goals)
-    }
-
-    pub(crate) async fn existing(&self, name: &str) -> Result<Package, ClientError> {
-        self.package(name)
-            .await?
-            .ok_or_else(|| ClientError::NoPackage(name.to_owned()))
     }
 }

@@ -25,10 +25,10 @@ pub use query::{DefaultValues, Details, Outdated};
 pub use refusal::PlanError;
 pub use step::{Action, Origin, Plan, Request, Step, Why, Write};
 
+use crate::inventory::{AsInventory, Inventory};
 use crate::lock::Lock;
 use crate::removal::requirers_first;
 use crate::values::Overrides;
-use crate::view::View;
 use outcome::Outcome;
 use supply::Supply;
 use target::Target;
@@ -37,8 +37,8 @@ use target::Target;
 #[derive(Clone, Copy, Debug)]
 #[must_use]
 pub struct Planner<'a> {
-    view: &'a View,
-    before: &'a View,
+    view: &'a dyn AsInventory,
+    before: Option<&'a Inventory>,
     catalog: Option<&'a Catalog>,
     variant: Option<&'a str>,
     values: Option<&'a Overrides>,
@@ -46,11 +46,15 @@ pub struct Planner<'a> {
 }
 
 impl<'a> Planner<'a> {
-    /// Plans for a cluster; `View::default()` is an empty one.
-    pub fn new(view: &'a View) -> Self {
+    /// Plans for a cluster; `Inventory::default()` is an empty one.
+    pub fn of(view: &'a Inventory) -> Self {
+        Self::over(view)
+    }
+
+    pub(crate) fn over(view: &'a dyn AsInventory) -> Self {
         Self {
             view,
-            before: view,
+            before: None,
             catalog: None,
             variant: None,
             values: None,
@@ -83,8 +87,8 @@ impl<'a> Planner<'a> {
     }
 
     /// The cluster as it is, when the view includes sources that are not written yet.
-    pub(crate) fn before(mut self, before: &'a View) -> Self {
-        self.before = before;
+    pub(crate) fn before(mut self, before: &'a Inventory) -> Self {
+        self.before = Some(before);
         self
     }
 
@@ -107,7 +111,8 @@ impl<'a> Planner<'a> {
     /// # Errors
     /// [`PlanError`].
     pub fn upgrade(&self, requests: &[Request]) -> Result<Proposal, PlanError> {
-        let supply = self.supply();
+        let view = self.view.inventory();
+        let supply = self.supply(&view);
         let targets: Result<Vec<_>, _> = requests
             .iter()
             .map(|request| Target::upgrade(&supply, request, self.variant))
@@ -136,9 +141,10 @@ impl<'a> Planner<'a> {
     /// # Errors
     /// [`PlanError`].
     pub fn upgrade_all(&self) -> Result<Proposal, PlanError> {
+        let view = self.view.inventory();
         let mut outdated = self.outdated();
-        outdated.retain(|one| !self.view.is_suspended(&one.package));
-        let names = requirers_first(self.view, outdated.iter().map(|one| one.package.as_str()));
+        outdated.retain(|one| !view.is_suspended(&one.package));
+        let names = requirers_first(&view, outdated.iter().map(|one| one.package.as_str()));
         self.upgrade(
             &names
                 .into_iter()
@@ -152,7 +158,8 @@ impl<'a> Planner<'a> {
     /// # Errors
     /// [`PlanError::LockMismatch`], or as [`Planner::plan`].
     pub fn locked(&self, lock: &Lock) -> Result<Proposal, PlanError> {
-        let supply = self.supply();
+        let view = self.view.inventory();
+        let supply = self.supply(&view);
         let refuse = |differences: Vec<String>| {
             if differences.is_empty() {
                 Ok(())
@@ -197,11 +204,11 @@ impl<'a> Planner<'a> {
 
     /// The installed packages that have a newer version or build, by name.
     pub fn outdated(&self) -> Vec<Outdated> {
-        let supply = self.supply();
-        self.view
-            .packages
+        let view = self.view.inventory();
+        let supply = self.supply(&view);
+        view.packages
             .keys()
-            .filter(|name| self.view.is_installed(name))
+            .filter(|name| view.is_installed(name))
             .filter_map(|name| query::outdated(&supply, name))
             .collect()
     }
@@ -211,17 +218,18 @@ impl<'a> Planner<'a> {
     /// # Errors
     /// There is no such package, version or variant.
     pub fn details(&self, request: &Request) -> Result<Details, PlanError> {
-        query::details(&self.supply(), request, self.variant)
+        query::details(&self.supply(&self.view.inventory()), request, self.variant)
     }
 
-    fn supply(&self) -> Supply<'a> {
-        Supply::new(self.view, self.catalog)
+    fn supply<'s>(&'s self, view: &'s Inventory) -> Supply<'s> {
+        Supply::new(view, self.catalog)
     }
 
     fn plan_targets(&self, targets: &[Target]) -> Result<Proposal, PlanError> {
-        let supply = self.supply();
+        let view = self.view.inventory();
+        let supply = self.supply(&view);
         let choices = select::select(&supply, targets)?;
-        let mut outcome = Outcome::new(self.before, choices)?;
+        let mut outcome = Outcome::new(self.before.unwrap_or(&view), choices)?;
         check::constraints(&outcome)?;
         check::crd_owners(&outcome)?;
         if let Some(values) = self.values {
@@ -233,7 +241,7 @@ impl<'a> Planner<'a> {
             .map(|(choice, requires)| write::step(&supply, &outcome, choice, requires))
             .unzip();
         for (step, package) in steps.iter_mut().zip(&packages) {
-            if self.view.is_suspended(&step.package) {
+            if view.is_suspended(&step.package) {
                 step.notes
                     .push("suspended: nothing changes until it is resumed".to_owned());
             }
@@ -282,7 +290,7 @@ pub fn resolve(
     requests: &[Request],
     variant: Option<&str>,
 ) -> Result<Vec<Resolved>, PlanError> {
-    Ok(Planner::new(&View::default())
+    Ok(Planner::of(&Inventory::default())
         .catalog(catalog)
         .variant(variant)
         .plan(requests)?

@@ -5,8 +5,8 @@
 use std::sync::Arc;
 
 use kube::ResourceExt as _;
-use kubepkg_api::extended::Package;
-use kubepkg_api::{Kind as _, PackageSource, chain};
+use kubepkg_api::v1::{Package, PackageSource};
+use kubepkg_api::{Kind as _, chain};
 use kubepkg_backend::v2::Backend as _;
 use kubepkg_backend::{HelmBackend, HelmBackendOptions, ObjectChange};
 use kubepkg_controller::package::{Context, NoTelemetry, Preview, Settings, preview};
@@ -52,11 +52,7 @@ impl<'a> Previewer<'a> {
         } = installer;
         options.mirror = options.mirror.or_else(|| profile.mirror.clone());
         let charts = Charts::new(options)?;
-        for repository in repositories.catalog().repositories() {
-            charts
-                .remote()
-                .set_plain_http(repository.name(), repository.plain_http_registries());
-        }
+        repositories.catalog().allow_plain_http(charts.remote());
         let backend = Arc::new(HelmBackend::new(
             cluster.client(),
             Arc::new(charts),
@@ -155,21 +151,13 @@ impl<'a> Previewer<'a> {
     }
 
     async fn preview(&self, resolved: &Resolved) -> Result<Preview, String> {
-        let (
-            Installer {
-                cluster,
-                view,
-                settings,
-                ..
-            },
-            name,
-        ) = (self.installer, &resolved.name);
-        let mut package = Package::new(cluster.group(), name, resolved.spec.clone().into());
-        package.spec.settings = settings.get(name).cloned().unwrap_or_default();
-        if let Some(stored) = view.packages.get(name) {
-            (package.metadata, package.status) = (stored.metadata.clone(), stored.status.clone());
-        }
-        package.annotations_mut().extend(resolved.new_annotations());
+        let (Installer { cluster, view, .. }, name) = (self.installer, &resolved.name);
+        let mut package = view
+            .packages
+            .get(name)
+            .cloned()
+            .unwrap_or_else(|| Package::new(cluster.group(), name, resolved.package.clone()));
+        resolved.write_to(&mut package);
         let mut source = PackageSource::new(cluster.group(), name, resolved.source.clone());
         source.metadata.annotations = view
             .sources
@@ -177,8 +165,8 @@ impl<'a> Previewer<'a> {
             .map(|stored| stored.annotations().clone());
         let previewed = Box::pin(preview(
             &self.context,
-            package,
-            source,
+            package.into(),
+            source.into(),
             resolved.shape.clone(),
         ))
         .await;

@@ -1,10 +1,12 @@
-//! Which packages a removal takes, and why it may be refused: a pure function of a [`View`].
+//! Which packages a removal takes, and why it may be refused: a pure function of a [`Inventory`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use kubepkg_api::PackageName;
 
-use crate::view::{View, dependency_reason, stays};
+#[allow(deprecated, reason = "released path")]
+pub use crate::compat::removal;
+use crate::inventory::{Inventory, dependency_reason, stays};
 
 /// A package that goes, and why.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,58 +39,60 @@ pub enum RemovalError {
     },
 }
 
-/// The packages that go, those that need others before what they need.
-///
-/// # Errors
-/// [`RemovalError`] when a package is unknown, or when one that stays requires it: by name, or by a capability
-/// that no other package would provide any more. Optional requirements do not count, and neither does a
-/// capability that the API server serves or that nobody declares.
-pub fn removal(
-    view: &View,
-    asked: &[PackageName],
-    autoremove: bool,
-) -> Result<Vec<Removed>, RemovalError> {
-    let mut going: BTreeMap<String, String> = BTreeMap::new();
-    for name in asked {
-        if !view.packages.contains_key(name.as_str()) {
-            return Err(RemovalError::NotInstalled {
-                package: name.to_string(),
+impl Inventory {
+    /// The packages that go, those that need others before what they need.
+    ///
+    /// # Errors
+    /// [`RemovalError`] when a package is unknown, or when one that stays requires it: by name, or by a capability
+    /// that no other package would provide any more. Optional requirements do not count, and neither does a
+    /// capability that the API server serves or that nobody declares.
+    pub fn removal(
+        &self,
+        asked: &[PackageName],
+        autoremove: bool,
+    ) -> Result<Vec<Removed>, RemovalError> {
+        let mut going: BTreeMap<String, String> = BTreeMap::new();
+        for name in asked {
+            if !self.packages.contains_key(name.as_str()) {
+                return Err(RemovalError::NotInstalled {
+                    package: name.to_string(),
+                });
+            }
+            going.insert(name.to_string(), "requested".to_owned());
+        }
+        let mut reasons = Vec::new();
+        let mut requirers = BTreeSet::new();
+        for package in going.keys() {
+            for (requirer, reason) in needed_by(self, package, &going) {
+                reasons.push(reason);
+                requirers.insert(requirer);
+            }
+        }
+        if !reasons.is_empty() {
+            return Err(RemovalError::Needed {
+                reasons,
+                asked: going.into_keys().collect(),
+                requirers: requirers.into_iter().collect(),
             });
         }
-        going.insert(name.to_string(), "requested".to_owned());
-    }
-    let mut reasons = Vec::new();
-    let mut requirers = BTreeSet::new();
-    for package in going.keys() {
-        for (requirer, reason) in needed_by(view, package, &going) {
-            reasons.push(reason);
-            requirers.insert(requirer);
+        if autoremove {
+            while let Some((name, reason)) = orphan(self, &going) {
+                going.insert(name, reason);
+            }
         }
+        let order = requirers_first(self, going.keys().map(String::as_str));
+        Ok(order
+            .into_iter()
+            .map(|name| Removed {
+                package: name.to_owned(),
+                reason: going[name].clone(),
+            })
+            .collect())
     }
-    if !reasons.is_empty() {
-        return Err(RemovalError::Needed {
-            reasons,
-            asked: going.into_keys().collect(),
-            requirers: requirers.into_iter().collect(),
-        });
-    }
-    if autoremove {
-        while let Some((name, reason)) = orphan(view, &going) {
-            going.insert(name, reason);
-        }
-    }
-    let order = requirers_first(view, going.keys().map(String::as_str));
-    Ok(order
-        .into_iter()
-        .map(|name| Removed {
-            package: name.to_owned(),
-            reason: going[name].clone(),
-        })
-        .collect())
 }
 
 /// The first package that was installed as a requirement and that nothing staying requires.
-fn orphan(view: &View, going: &BTreeMap<String, String>) -> Option<(String, String)> {
+fn orphan(view: &Inventory, going: &BTreeMap<String, String>) -> Option<(String, String)> {
     view.packages.iter().find_map(|(name, package)| {
         let reason = dependency_reason(package)?;
         let free = stays(package)
@@ -101,7 +105,7 @@ fn orphan(view: &View, going: &BTreeMap<String, String>) -> Option<(String, Stri
 
 /// Who, of the packages that stay, loses what it requires when `package` goes with the others, and how.
 fn needed_by(
-    view: &View,
+    view: &Inventory,
     package: &str,
     going: &BTreeMap<String, String>,
 ) -> Vec<(String, String)> {
@@ -127,7 +131,7 @@ fn needed_by(
 
 /// As [`needed_by`], for a package that is not going yet.
 fn needed_by_staying(
-    view: &View,
+    view: &Inventory,
     package: &str,
     going: &BTreeMap<String, String>,
 ) -> Vec<(String, String)> {
@@ -137,13 +141,18 @@ fn needed_by_staying(
 }
 
 /// Whether the capability is lost with the packages that go, and `package` is one of those that provide it.
-fn loses(view: &View, package: &str, capability: &str, going: &BTreeMap<String, String>) -> bool {
+fn loses(
+    view: &Inventory,
+    package: &str,
+    capability: &str,
+    going: &BTreeMap<String, String>,
+) -> bool {
     view.provides(package, capability)
         && !staying(view, going).any(|other| view.provides(other, capability))
 }
 
 fn staying<'a>(
-    view: &'a View,
+    view: &'a Inventory,
     going: &'a BTreeMap<String, String>,
 ) -> impl Iterator<Item = &'a String> {
     let packages = view.packages.iter().filter(|(_, package)| stays(package));
@@ -154,7 +163,7 @@ fn staying<'a>(
 
 /// Requirers before what they require; otherwise by name. A cycle is broken at its first name.
 pub(crate) fn requirers_first<'a>(
-    view: &'a View,
+    view: &'a Inventory,
     names: impl IntoIterator<Item = &'a str>,
 ) -> Vec<&'a str> {
     let requirers = |name| view.requirers(name).map(|(requirer, _)| requirer).collect();

@@ -15,8 +15,8 @@ use kubepkg_source::Charts;
 pub use self::error::RenderError;
 pub use self::format::Format;
 use self::order::Unit;
+use crate::inventory::Inventory;
 use crate::plan::{Planner, Request, Resolved};
-use crate::view::View;
 
 /// How many manifests are fetched at once.
 const CONCURRENCY: usize = 8;
@@ -37,11 +37,11 @@ impl Rendering {
         requests: &[Request],
         variant: Option<&str>,
     ) -> Result<Self, RenderError> {
-        let view = View {
+        let view = Inventory {
             served: unprovided_apis(catalog),
-            ..View::default()
+            ..Inventory::default()
         };
-        let proposal = Planner::new(&view)
+        let proposal = Planner::of(&view)
             .catalog(catalog)
             .variant(variant)
             .plan(requests)?;
@@ -138,7 +138,7 @@ fn mandatory(variant: &Variant) -> impl Iterator<Item = &Requirement> {
 
 fn package_warnings<'a>(
     package: &'a Resolved,
-    view: &'a View,
+    view: &'a Inventory,
 ) -> impl Iterator<Item = String> + 'a {
     let name = &package.name;
     let assumed = package

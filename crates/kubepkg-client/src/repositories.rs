@@ -4,7 +4,7 @@ use futures::future::join_all;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 use kube::api::ListParams;
-use kubepkg_api::extended::Repository;
+use kubepkg_api::v1::Repository;
 use kubepkg_api::{chain, keys};
 use kubepkg_repo::{Catalog, Loader};
 
@@ -26,7 +26,7 @@ impl Repositories {
     ///
     /// # Errors
     /// [`ClientError::Request`].
-    pub async fn load(
+    pub async fn fetch(
         cluster: &Cluster,
         loader: &Loader,
         defaults: Vec<Repository>,
@@ -43,7 +43,7 @@ impl Repositories {
             Err(error) => return Err(error),
         };
         let now = Timestamp::now();
-        let results = join_all(objects.iter().map(|object| loader.load(object, now))).await;
+        let results = join_all(objects.iter().map(|object| loader.fetch(object, now))).await;
         let (mut indexes, mut usable) = (Vec::new(), Vec::new());
         for (object, result) in objects.into_iter().zip(results) {
             match result {

@@ -1,6 +1,7 @@
 //! Which revision a rollback restores.
 
-use kubepkg_api::{PackageRevision, Phase};
+use kubepkg_api::Phase;
+use kubepkg_api::v1::PackageRevision;
 
 /// Why there is nothing to roll back to.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -6,15 +6,16 @@ mod pod;
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::{FutureExt as _, StreamExt as _};
-use kubepkg_api::{Component, Package, Requirement, chain, extended, keys};
+use kubepkg_api::v1::Package;
+use kubepkg_api::{Component, Requirement, chain, keys};
 use kubepkg_backend::Redactor;
 use kubepkg_helm::{Helm, HelmOptions, HookPhase, OperationError, Reading, ReleaseStatus};
 
 use crate::cluster::{Cluster, platform};
 use crate::error::ClientError;
 use crate::goal::{is_ready, ready, said};
+use crate::inventory::Inventory;
 use crate::tree::{MAX_DEPTH, Node};
-use crate::view::View;
 
 /// Components inspected at once.
 const CONCURRENCY: usize = 4;
@@ -26,7 +27,7 @@ impl Cluster {
     /// # Errors
     /// [`ClientError::NoPackage`] or [`ClientError::Request`].
     pub async fn status(&self, name: &str) -> Result<Node, ClientError> {
-        let (view, _) = self.view().await?;
+        let (view, _) = self.inventory().await?;
         if !view.packages.contains_key(name) {
             return Err(ClientError::NoPackage(name.to_owned()));
         }
@@ -42,7 +43,7 @@ impl Cluster {
 pub(crate) async fn pending(
     cluster: &Cluster,
     helm: &Helm,
-    view: &View,
+    view: &Inventory,
     names: &[&str],
 ) -> Vec<Node> {
     let is_pending = |name: &&str| {
@@ -67,7 +68,7 @@ pub(crate) async fn pending(
 }
 
 fn requirements<'a>(
-    view: &'a View,
+    view: &'a Inventory,
     name: &str,
     depth: usize,
     seen: &mut BTreeSet<&'a str>,
@@ -104,7 +105,7 @@ fn requirements<'a>(
 }
 
 fn requirement<'a>(
-    view: &'a View,
+    view: &'a Inventory,
     need: &Requirement,
     depth: usize,
     seen: &mut BTreeSet<&'a str>,
@@ -155,7 +156,7 @@ fn attach(node: &mut Node, components: &mut BTreeMap<String, Vec<Node>>) {
 async fn inspect(
     cluster: &Cluster,
     helm: &Helm,
-    view: &View,
+    view: &Inventory,
     names: &BTreeSet<&str>,
 ) -> BTreeMap<String, Vec<Node>> {
     let mut reads = Vec::new();
@@ -177,16 +178,17 @@ async fn inspect(
     while let Some((name, node)) = results.next().await {
         components.entry(name).or_default().extend(node);
     }
+    let profile = tokio::sync::OnceCell::new();
     // Pods and hooks may print the values that they were given.
     for (name, nodes) in &mut components {
         if nodes.iter().any(|node| !node.children.is_empty())
-            && let Ok(package) = cluster.api::<extended::Package>().get(name).await
+            && let Some(package) = view.packages.get(name)
         {
-            let platform = platform(&cluster.profile().await);
+            let platform = platform(profile.get_or_init(|| cluster.profile()).await);
             let secrets = kubepkg_controller::package::secrets(
                 &cluster.client(),
                 &platform,
-                &package.spec,
+                &package.spec.clone().into(),
                 view.installed_variant(name),
             )
             .await;

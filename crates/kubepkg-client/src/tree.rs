@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-use crate::view::{View, dependency_reason};
+use crate::inventory::{Inventory, dependency_reason};
 
 /// Packages below this depth are not expanded.
 pub(crate) const MAX_DEPTH: usize = 32;
@@ -60,7 +60,7 @@ impl Node {
     }
 }
 
-impl View {
+impl Inventory {
     /// Why a package is installed: its requirers, theirs, and so on. `None` if it is not installed.
     pub fn why(&self, name: &str) -> Option<Node> {
         requirers(self, name, None, 0, &mut BTreeSet::new())
@@ -68,7 +68,7 @@ impl View {
 }
 
 fn requirers<'a>(
-    view: &'a View,
+    view: &'a Inventory,
     name: &'a str,
     link: Option<String>,
     depth: usize,

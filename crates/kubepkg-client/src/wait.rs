@@ -9,7 +9,8 @@ use k8s_openapi::api::core::v1::Event;
 use kube::api::ListParams;
 use kube::runtime::{WatchStreamExt as _, watcher};
 use kube::{Api, ResourceExt as _};
-use kubepkg_api::{Guarded, Package, PackageReason};
+use kubepkg_api::v1::Package;
+use kubepkg_api::{Guarded, PackageReason};
 use kubepkg_helm::{Helm, HelmOptions};
 use tokio::time::{Instant, sleep};
 
@@ -113,7 +114,7 @@ impl Cluster {
         sleep(pause).await;
         let start = Instant::now();
         // The watch reports connection errors.
-        let (view, _) = self.view().await.unwrap_or_default();
+        let (view, _) = self.offered().await.unwrap_or_default();
         let names: Vec<_> = goals.0.keys().map(String::as_str).collect();
         let trees = status::pending(self, helm, &view, &names).await;
         (trees, INSPECTION_PAUSE.max(start.elapsed() * 9))

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 use kubepkg_api::ApiGroup;
-use kubepkg_api::extended::RepositorySpec;
+use kubepkg_api::v1::RepositorySpec;
 use kubepkg_build::builtin::oam::ApplicationSource;
 
 use crate::exit::Exit;
@@ -100,10 +100,8 @@ impl Cli {
 
     /// Adds a default repository. Defaults apply when there is no kubeconfig or the cluster has no Repository;
     /// `install` then adds them to the cluster.
-    pub fn repository(mut self, name: impl Into<String>, spec: impl Into<RepositorySpec>) -> Self {
-        self.extensions
-            .repositories
-            .push((name.into(), spec.into()));
+    pub fn default_repository(mut self, name: impl Into<String>, spec: RepositorySpec) -> Self {
+        self.extensions.repositories.push((name.into(), spec));
         self
     }
 

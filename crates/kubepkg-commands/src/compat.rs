@@ -1,5 +1,7 @@
 //! Entry points and paths of version 0.1, implemented on [`Cli`](crate::Cli) and `kubepkg-client`.
 
+#![allow(deprecated, reason = "this module implements the deprecated items")]
+
 mod cluster;
 pub mod plan;
 pub mod removal;
@@ -35,4 +37,16 @@ pub async fn run(
     .run(arguments, out)
     .await
     .0
+}
+
+impl crate::Cli {
+    /// [`Self::default_repository`] with the released types.
+    #[deprecated(note = "use `default_repository`")]
+    pub fn repository(
+        self,
+        name: impl Into<String>,
+        spec: impl Into<kubepkg_api::extended::RepositorySpec>,
+    ) -> Self {
+        self.default_repository(name, spec.into().into())
+    }
 }

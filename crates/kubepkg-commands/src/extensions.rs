@@ -1,6 +1,6 @@
 //! The libraries' extension points, as a distribution configured them.
 
-use kubepkg_api::extended::{Repository, RepositorySpec};
+use kubepkg_api::v1::{Repository, RepositorySpec};
 use kubepkg_api::{ApiGroup, Kind as _};
 
 /// The settings of a distribution beyond its [`Options`](crate::Options).

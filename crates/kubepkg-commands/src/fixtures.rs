@@ -1,5 +1,7 @@
 //! Cluster views for unit tests.
 
+#![allow(deprecated, reason = "they serve the tests of the released functions")]
+
 use kubepkg_client::View;
 use serde_json::{Value, json};
 

@@ -38,7 +38,9 @@ pub use compat::{main, plan, removal, run};
 pub use context::Context;
 pub use error::{CliError, OtherError};
 pub use exit::Exit;
-pub use kubepkg_client::{Listed, RollbackError, View};
+#[allow(deprecated, reason = "released path")]
+pub use kubepkg_client::View;
+pub use kubepkg_client::{Inventory, Listed, RollbackError};
 pub use network::ChartError;
 pub use options::{ExtraCommand, Options};
 pub use out::{Color, Label, Out};

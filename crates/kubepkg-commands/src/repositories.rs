@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use kubepkg_api::extended::{Repository, RepositorySpec};
+use kubepkg_api::v1::{Repository, RepositorySpec};
 use kubepkg_api::{Kind as _, PackageName, Trust};
 use kubepkg_client::Repositories;
 use kubepkg_repo::{AllowedRegistries, Catalog, Loader, PublicKey, redact_url};
@@ -44,16 +44,14 @@ impl TrustArgs {
                 .collect()
         };
         let root_keys = read(&self.root_key)?;
-        Ok(RepositorySpec::from(kubepkg_api::RepositorySpec {
-            url: url.to_owned(),
-            public_keys: read(&self.public_key)?,
-            trust: (!root_keys.is_empty()).then_some(Trust {
-                root_keys,
-                root_threshold: self.root_threshold,
-            }),
-            allow_unsigned: self.allow_unsigned,
-            ..Default::default()
-        }))
+        let mut spec = RepositorySpec::new(url);
+        spec.public_keys = read(&self.public_key)?;
+        spec.trust = (!root_keys.is_empty()).then_some(Trust {
+            root_keys,
+            root_threshold: self.root_threshold,
+        });
+        spec.allow_unsigned = self.allow_unsigned;
+        Ok(spec)
     }
 }
 
@@ -81,7 +79,7 @@ impl PolicyArgs {
         extensions: &Extensions,
     ) -> Result<Repositories, CliError> {
         let defaults = extensions.default_repositories(cluster.group());
-        Ok(Repositories::load(cluster, &self.loader(remote, extensions), defaults).await?)
+        Ok(Repositories::fetch(cluster, &self.loader(remote, extensions), defaults).await?)
     }
 }
 
@@ -188,7 +186,7 @@ impl RepoArgs {
         let now = jiff::Timestamp::now();
         let mut indexes = Vec::new();
         for repository in repositories {
-            let accepted = loader.load(&repository, now).await.map_err(|source| {
+            let accepted = loader.fetch(&repository, now).await.map_err(|source| {
                 let hint = source.hint().map(str::to_owned);
                 CliError::with_hints(
                     Unloadable {

@@ -1,4 +1,4 @@
-//! Registers backends that implement the deprecated `kubepkg_backend::Backend`.
+//! Registers backends and repositories by their deprecated types.
 #![expect(deprecated, reason = "this module serves the deprecated trait")]
 
 use std::sync::Arc;
@@ -74,5 +74,15 @@ impl Operator {
         + 'static,
     ) -> Self {
         self.with_backend(name, move |context| factory(context).map(adapt))
+    }
+
+    /// [`Self::default_repository`] with the released types.
+    #[deprecated(note = "use `default_repository`")]
+    pub fn repository(
+        self,
+        name: &str,
+        spec: impl Into<kubepkg_api::extended::RepositorySpec>,
+    ) -> Self {
+        self.default_repository(name, spec.into().into())
     }
 }

@@ -5,7 +5,8 @@ use std::sync::{Arc, Mutex};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt;
 use kubepkg_api::extended::RepositoryStatus;
-use kubepkg_api::{Package, PackageSetStatus, Phase, condition, keys};
+use kubepkg_api::v1::PackageSetStatus;
+use kubepkg_api::{Package, Phase, condition, keys};
 use kubepkg_controller::package::{Error, Revision, Telemetry};
 use kubepkg_controller::{hub, repository};
 use prometheus_client::encoding::{EncodeLabelSet, prometheus_text, text};
@@ -276,7 +277,7 @@ impl hub::Telemetry for Metrics {
         set(&self.cluster_reachable, &[("cluster", name)], reachable);
     }
 
-    fn set(&self, name: &str, status: Option<&PackageSetStatus>) {
+    fn set_status(&self, name: &str, status: Option<&PackageSetStatus>) {
         let selected = status.and_then(|status| status.clusters.len().try_into().ok());
         for (state, count) in [
             ("selected", selected),
@@ -318,18 +319,16 @@ mod tests {
     #[test]
     fn counts_the_clusters_of_a_set_until_it_is_removed() {
         let metrics = Metrics::default();
-        let status = PackageSetStatus {
-            ready_clusters: 2,
-            ..PackageSetStatus::default()
-        };
-        hub::Telemetry::set(&metrics, "edge", Some(&status));
+        let mut status = PackageSetStatus::default();
+        status.ready_clusters = 2;
+        hub::Telemetry::set_status(&metrics, "edge", Some(&status));
         assert!(
             metrics
                 .text()
                 .unwrap()
                 .contains(r#"kubepkg_packageset_clusters{set="edge",state="ready"} 2"#)
         );
-        hub::Telemetry::set(&metrics, "edge", None);
+        hub::Telemetry::set_status(&metrics, "edge", None);
         assert!(!metrics.text().unwrap().contains("edge"));
     }
 

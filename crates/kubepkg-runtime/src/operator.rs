@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use kube::Client;
-use kubepkg_api::extended::RepositorySpec;
+use kubepkg_api::v1::RepositorySpec;
 use kubepkg_api::{ApiGroup, chain};
 use kubepkg_backend::v2::Backend;
 use kubepkg_repo::{Admission, Transports};
@@ -98,10 +98,8 @@ impl Operator {
 
     /// Adds a Repository that is applied at every start, unless a user has edited the same fields or passes
     /// `--no-default-repositories`.
-    pub fn repository(mut self, name: &str, spec: impl Into<RepositorySpec>) -> Self {
-        self.extensions
-            .repositories
-            .insert(name.to_owned(), spec.into());
+    pub fn default_repository(mut self, name: &str, spec: RepositorySpec) -> Self {
+        self.extensions.repositories.insert(name.to_owned(), spec);
         self
     }
 
@@ -210,15 +208,12 @@ mod tests {
     #[test]
     fn flags_replace_or_disable_built_in_repositories() {
         let urls = |arguments: &[&str]| -> Vec<String> {
-            let vendor = Operator::default().repository("main", RepositorySpec::default());
+            let vendor = Operator::default().default_repository("main", RepositorySpec::default());
             let repositories = parsed(vendor, arguments)
                 .unwrap()
                 .extensions
                 .default_repositories();
-            repositories
-                .into_values()
-                .map(|spec| spec.base.url)
-                .collect()
+            repositories.into_values().map(|spec| spec.url).collect()
         };
         assert_eq!(urls(&[]), [""]);
         assert_eq!(

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kubepkg_api::extended::RepositorySpec;
+use kubepkg_api::v1::RepositorySpec;
 use kubepkg_repo::{Admission, AllowedRegistries, Loader, Transports};
 use kubepkg_source::Remote;
 

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use kubepkg_api::OperatorProfile;
-use kubepkg_api::extended::SetRepository;
+use kubepkg_api::v1::SetRepository;
 use kubepkg_controller::package::Platform;
 
 /// Flags without a field in [`Flags`](crate::Flags), which cannot grow without breaking its users.
@@ -124,7 +124,7 @@ fn repository(text: &str) -> Result<SetRepository, String> {
         .filter(|(name, _)| is_name(name))
         .ok_or(r#"expected NAME={"url": ...} with a lower-case name"#)?;
     let given: serde_json::Value = serde_json::from_str(spec).map_err(|error| error.to_string())?;
-    let spec: kubepkg_api::extended::RepositorySpec =
+    let spec: kubepkg_api::v1::RepositorySpec =
         serde_json::from_value(given.clone()).map_err(|error| error.to_string())?;
     match unknown_field(&given, &serde_json::json!(spec)) {
         Some(field) => Err(format!("unknown field {field:?}")),

@@ -9,7 +9,8 @@ use std::time::Duration;
 
 use kube::api::{Api, ListParams, PartialObjectMeta};
 use kube::{Client, Resource};
-use kubepkg_api::{ApiGroup, Package, PackageRevision, PackageSource, chain};
+use kubepkg_api::v1::{Package, PackageRevision, PackageSource};
+use kubepkg_api::{ApiGroup, chain};
 use tokio::sync::watch;
 
 use crate::controllers::Controllers;

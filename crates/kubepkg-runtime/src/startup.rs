@@ -7,8 +7,8 @@ use kube::api::{
     Api, ApiResource, DynamicObject, GroupVersionKind, ListParams, Patch, PatchParams,
 };
 use kube::{Client, ResourceExt as _};
-use kubepkg_api::extended::{Repository, RepositorySpec};
-use kubepkg_api::{ApiGroup, Kind as _, OperatorProfile, Package, VERSION, chain, crd};
+use kubepkg_api::v1::{Package, Repository, RepositorySpec};
+use kubepkg_api::{ApiGroup, Kind as _, OperatorProfile, VERSION, chain, crd};
 use serde_json::json;
 
 /// Separate from the controllers' field manager, so that an apply here never removes their fields.

@@ -4,7 +4,7 @@ use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 
 use async_trait::async_trait;
-use kubepkg_api::RepositorySpec;
+use kubepkg_api::v1::RepositorySpec;
 use kubepkg_repo::{
     Admission, Policy, Refusal, Release, Response, Transport, TransportError, Transports,
 };
@@ -17,11 +17,9 @@ pub fn stable() -> io::Result<Option<RepositorySpec>> {
     let Some(key) = std::env::var_os("ACME_RELEASE_KEY") else {
         return Ok(None);
     };
-    Ok(Some(RepositorySpec {
-        url: "media://index.yaml".to_owned(),
-        public_keys: vec![std::fs::read_to_string(key)?],
-        ..RepositorySpec::default()
-    }))
+    let mut spec = RepositorySpec::new("media://index.yaml");
+    spec.public_keys.push(std::fs::read_to_string(key)?);
+    Ok(Some(spec))
 }
 
 /// Adds the `media://` scheme, which reads from the directory `media`.

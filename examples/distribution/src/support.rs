@@ -27,7 +27,7 @@ impl ExtraCommand for Support {
     ) -> LocalBoxFuture<'a, Result<Exit, CliError>> {
         Box::pin(async move {
             let name: String = arguments.get_one("package").cloned().unwrap_or_default();
-            let package = context.cluster().await?.package(&name).await?;
+            let package = context.cluster().await?.get_package(&name).await?;
             let package = package.ok_or_else(|| CliError::other(NotInstalled(name)))?;
             context.write(&json!({"platform": context.version, "status": package.status}))?;
             Ok(Exit::Done)

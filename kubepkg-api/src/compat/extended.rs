@@ -1,7 +1,4 @@
-//! Package, Repository and PackageSet with every field of their CRDs.
-//!
-//! The structs of the same names at the crate root cannot gain fields without breaking their callers. These wrap them,
-//! dereference to them and are non-exhaustive. Use these to read, modify and write an object without losing fields.
+//! Package, Repository and PackageSet as wrappers of the structs at the crate root. [`crate::v1`] replaces both.
 
 mod package;
 
@@ -36,6 +33,7 @@ super::kinds::kind! {
 /// Location of the index and the keys that are trusted to sign it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
+#[deprecated(note = "use `v1::RepositorySpec`")]
 pub struct RepositorySpec {
     /// The remaining fields.
     #[serde(flatten)]
@@ -53,6 +51,7 @@ pub struct RepositorySpec {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
+#[deprecated(note = "use `v1::RepositoryStatus`")]
 pub struct RepositoryStatus {
     /// The remaining fields.
     #[serde(flatten)]
@@ -75,6 +74,7 @@ pub struct RepositoryStatus {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
+#[deprecated(note = "use `v1::PackageSetSpec`")]
 pub struct PackageSetSpec {
     /// Selects clusters by label; an empty selector selects all.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -95,6 +95,7 @@ pub struct PackageSetSpec {
 /// A repository of a set.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
+#[deprecated(note = "use `v1::SetRepository`")]
 pub struct SetRepository {
     /// Name of the Repository in the member clusters.
     #[schemars(length(max = 253), regex(pattern = SUBDOMAIN))]
@@ -106,6 +107,7 @@ pub struct SetRepository {
 /// A package of a set.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
+#[deprecated(note = "use `v1::SetPackage`")]
 pub struct SetPackage {
     /// Name of the Package in the member clusters.
     #[schemars(length(max = 63), regex(pattern = SUBDOMAIN))]
@@ -119,6 +121,7 @@ pub struct SetPackage {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
+#[deprecated(note = "use `v1::PackageSetStatus`")]
 pub struct PackageSetStatus {
     /// The remaining fields.
     #[serde(flatten)]

@@ -17,6 +17,7 @@ macro_rules! kind {
         $(#[$doc])*
         #[derive(Clone, Debug, PartialEq, ::serde::Serialize, ::serde::Deserialize)]
         #[serde(rename_all = "camelCase")]
+        #[deprecated(note = "drops fields on replace; use the type of this name in `v1`")]
         pub struct $name {
             /// `<group>/v1`; filled by [`Kind::new`](crate::Kind::new) and by the API server.
             #[serde(default, skip_serializing_if = "String::is_empty")]

@@ -19,6 +19,7 @@ use crate::{
 /// Desired state of a package.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
+#[deprecated(note = "use `v1::PackageSpec`")]
 pub struct PackageSpec {
     /// Variant to install; when empty, the one that requiring packages ask for, else `default`.
     #[serde(skip_serializing_if = "String::is_empty")]
@@ -54,6 +55,7 @@ pub struct PackageSpec {
 /// Overrides for one component.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
+#[deprecated(note = "use `v1::ComponentOverride`")]
 pub struct ComponentOverride {
     /// Whether the component is installed; true by default.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -75,6 +77,7 @@ pub struct ComponentOverride {
 /// Observed state of a package.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
+#[deprecated(note = "use `v1::PackageStatus`")]
 pub struct PackageStatus {
     /// Generation of the Package most recently observed by the operator.
     #[serde(skip_serializing_if = "is_zero_64")]

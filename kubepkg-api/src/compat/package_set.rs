@@ -13,6 +13,7 @@ use crate::{Rollout, SetCluster};
 /// The repositories and packages to install, and the clusters to install them in.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
+#[deprecated(note = "use `v1::PackageSetSpec`")]
 pub struct PackageSetSpec {
     /// Labels of the clusters; an empty selector selects all.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -33,6 +34,7 @@ pub struct PackageSetSpec {
 /// A repository of a set.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
+#[deprecated(note = "use `v1::SetRepository`")]
 pub struct SetRepository {
     /// Name of the Repository in the members.
     #[schemars(length(max = 253), regex(pattern = SUBDOMAIN))]
@@ -44,6 +46,7 @@ pub struct SetRepository {
 /// A package of a set.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
+#[deprecated(note = "use `v1::SetPackage`")]
 pub struct SetPackage {
     /// Name of the Package in the members.
     #[schemars(length(max = 63), regex(pattern = SUBDOMAIN))]
@@ -56,6 +59,7 @@ pub struct SetPackage {
 /// Progress of the set.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
+#[deprecated(note = "use `v1::PackageSetStatus`")]
 pub struct PackageSetStatus {
     /// Generation of the set most recently observed by the hub.
     #[serde(skip_serializing_if = "is_zero_64")]

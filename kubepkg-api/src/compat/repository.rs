@@ -11,6 +11,7 @@ use crate::{Digest, GoDuration, POSITIVE_DURATION_RULE, Trust, v1};
 /// Location of the index and the keys that are trusted to sign it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
+#[deprecated(note = "use `v1::RepositorySpec`")]
 pub struct RepositorySpec {
     /// URL of the index.
     #[schemars(length(min = 1))]
@@ -39,6 +40,7 @@ pub struct RepositorySpec {
 /// The most recently accepted index and root.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
+#[deprecated(note = "use `v1::RepositoryStatus`")]
 pub struct RepositoryStatus {
     /// Generation of the Repository most recently observed by the operator.
     #[serde(skip_serializing_if = "is_zero_64")]

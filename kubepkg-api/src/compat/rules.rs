@@ -10,6 +10,7 @@ use crate::{Digest, PackageSetSpec, PackageSourceSpec, PackageSpec, v1};
 
 /// Everything that decides what is installed of a package.
 #[derive(Clone, Copy, Debug)]
+#[deprecated(note = "use `v1::desired_digest`")]
 pub struct Desired<'a> {
     /// What the user wants.
     pub package: &'a PackageSpec,
@@ -44,12 +45,14 @@ impl Desired<'_> {
 ///
 /// # Errors
 /// Never for values that came from JSON; see [`CanonicalError`].
+#[deprecated(note = "use `v1::PackageSetSpec::change`")]
 pub fn set_change(set: &PackageSetSpec) -> Result<String, CanonicalError> {
     v1::PackageSetSpec::from(set.clone()).change()
 }
 
 impl<'a> Member<'a> {
     /// The package `name` with its Package and PackageSource.
+    #[deprecated(note = "use `Member::of`")]
     pub fn new(name: &'a str, package: &'a PackageSpec, source: &'a PackageSourceSpec) -> Self {
         Self::from_parts(name, &package.variant, &package.ignore_dependencies, source)
     }
@@ -57,11 +60,13 @@ impl<'a> Member<'a> {
 
 impl Shape {
     /// The shape of a package that nothing requires.
+    #[deprecated(note = "use `Shape::of`")]
     pub fn unshaped(package: &PackageSpec) -> Self {
         Self::of(&package.clone().into())
     }
 
     /// The passed values of `component` with the Package's own merged over them.
+    #[deprecated(note = "use `Shape::values_of`")]
     pub fn values_for(&self, component: &str, package: &PackageSpec) -> Map<String, Value> {
         self.values_of(component, &package.clone().into())
     }

@@ -12,6 +12,7 @@ pub use crate::v1::{DriftPolicy, ObjectPatch, PatchTarget, ValuesKind, ValuesRef
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
+#[deprecated(note = "use `v1::PackageSpec`")]
 pub struct PackageSettings {
     /// Stops installs, upgrades, retries and drift checks. Rollback and removal still work.
     #[serde(skip_serializing_if = "is_false")]
@@ -28,6 +29,7 @@ pub struct PackageSettings {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
+#[deprecated(note = "use `v1::ComponentOverride`")]
 pub struct ComponentSettings {
     /// Values from Secrets and ConfigMaps, merged in order below the inline values.
     #[serde(skip_serializing_if = "Vec::is_empty")]

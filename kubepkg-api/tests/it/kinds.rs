@@ -6,10 +6,11 @@ use k8s_openapi::jiff::Timestamp;
 use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client, ResourceExt};
 use kubepkg_api::condition::{self, Status};
-use kubepkg_api::{
-    ApiGroup, Cluster, Guarded, Kind, Package, PackageReason, PackageRevision, PackageSet,
-    PackageSource, PackageSourceSpec, PackageSpec, PackageStatus, Repository, keys, spec_digest,
+use kubepkg_api::v1::{
+    Cluster, Package, PackageRevision, PackageSet, PackageSource, PackageSpec, PackageStatus,
+    Repository,
 };
+use kubepkg_api::{ApiGroup, Guarded, Kind, PackageReason, PackageSourceSpec, keys, spec_digest};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -126,11 +127,9 @@ async fn the_status_is_written_apart_from_the_spec() {
         .await
         .unwrap();
 
-    let mut status = PackageStatus {
-        version: "1.2.3".into(),
-        current_revision: 1,
-        ..PackageStatus::default()
-    };
+    let mut status = PackageStatus::default();
+    status.version = "1.2.3".into();
+    status.current_revision = 1;
     condition::set(
         &mut status.conditions,
         keys::READY,

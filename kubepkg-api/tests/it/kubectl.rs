@@ -2,7 +2,8 @@
 
 use kube::Api;
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams};
-use kubepkg_api::{ApiGroup, Kind, Package, PackageSource, keys};
+use kubepkg_api::v1::{Package, PackageSource};
+use kubepkg_api::{ApiGroup, Kind, keys};
 use kubepkg_sandbox::ControlPlane;
 use serde_json::json;
 

@@ -2,10 +2,10 @@
 
 use kube::api::{ApiResource, DeleteParams, DynamicObject, Patch, PatchParams, PostParams};
 use kube::{Api, Client};
+use kubepkg_api::v1::{Package, PackageRevision, PackageSet, PackageSource, Repository};
 use kubepkg_api::{
     ApiGroup, IMMUTABLE_RULE, Kind, NAME_LENGTH_RULE, ONE_CHART_RULE, ONE_REQUIREMENT_RULE,
-    POSITIVE_DURATION_RULE, Package, PackageRevision, PackageSet, PackageSource, Repository,
-    SHAPED_MEMBER_RULE, SOURCE_REF_RULE, THRESHOLD_RULE, TREE_ONLY_RULE,
+    POSITIVE_DURATION_RULE, SHAPED_MEMBER_RULE, SOURCE_REF_RULE, THRESHOLD_RULE, TREE_ONLY_RULE,
 };
 use serde_json::{Value, json};
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use kubepkg_api::settings::ObjectPatch;
+use kubepkg_api::v1::ObjectPatch;
 use kubepkg_api::{ChartRef, Digest, HealthCheckExpr, WaitStrategy, keys};
 use kubepkg_source::{ChartLocation, Charts, media_type};
 use serde_json::{Map, Value, json};

@@ -1,6 +1,6 @@
 //! Applies the patches of a component to its rendered objects, hooks included.
 
-use kubepkg_api::settings::{ObjectPatch, PatchTarget};
+use kubepkg_api::v1::{ObjectPatch, PatchTarget};
 use kubepkg_helm::{PostRenderError, PostRenderStrategy, PostRendering, split_manifests};
 use kubepkg_patch::schema::GroupVersionKind;
 use kubepkg_patch::{builtin, json, merge, strategic};

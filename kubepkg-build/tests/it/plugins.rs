@@ -43,7 +43,7 @@ async fn registered_plugins_add_requirements_and_have_a_time_limit() {
         .await
         .unwrap();
     assert_eq!(render(&built)[0]["metadata"]["name"], "apps");
-    let requires = &built.source().spec.variants[0].requires;
+    let requires = &built.package_source().spec.variants[0].requires;
     assert_eq!(
         requires
             .iter()

@@ -6,7 +6,7 @@ use kubepkg_source::{Charts, OciReference};
 use crate::workshop::{Workshop, contains, object, options, recipe, tree};
 
 fn pin(published: &PublishedPackage) -> &kubepkg_api::ChartRef {
-    published.source().spec.variants[0].components[0]
+    published.package_source().spec.variants[0].components[0]
         .chart
         .as_ref()
         .unwrap()
@@ -18,7 +18,7 @@ async fn equal_content_is_reused_and_other_content_publishes_nothing() {
     let (registry, text) = (shop.server.registry_url(), recipe("dir: src", ""));
     let built = shop.build(&text).await.unwrap();
     let first = shop.builder.publish(&built, &registry).await.unwrap();
-    first.source().spec.validate().unwrap();
+    first.package_source().spec.validate().unwrap();
     assert_eq!(
         pin(&first).to_string(),
         format!("{registry}/app/web 1.0.0-2")
@@ -31,8 +31,8 @@ async fn equal_content_is_reused_and_other_content_publishes_nothing() {
     );
     let second = shop.builder.publish(&built, &registry).await.unwrap();
     assert_eq!(
-        (first.pushed(), second.pushed(), first.source()),
-        (1, 0, second.source())
+        (first.pushed(), second.pushed(), first.package_source()),
+        (1, 0, second.package_source())
     );
 
     shop.write(&[("src/a.yaml", &object("Pod", "b"))]);

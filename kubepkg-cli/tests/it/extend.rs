@@ -5,7 +5,9 @@ use std::sync::{Arc, Mutex};
 
 use clap::{Arg, ArgMatches, Command};
 use futures::future::LocalBoxFuture;
+use kubepkg_api::v1::Package;
 use kubepkg_cli::{CliError, Context, Exit, ExtraCommand, Options, Out};
+use serde_json::json;
 
 use crate::desk::Desk;
 
@@ -27,13 +29,13 @@ impl ExtraCommand for Count {
     ) -> LocalBoxFuture<'a, Result<Exit, CliError>> {
         Box::pin(async move {
             let cluster = context.cluster().await?;
-            let (view, _) = cluster.view().await?;
+            let (view, _) = cluster.inventory().await?;
             let noun = arguments
                 .get_one::<String>("noun")
                 .map_or("", String::as_str);
             context
                 .out
-                .result(&format!("{} {noun}", view.packages.len()))?;
+                .result(&format!("{} {noun}", view.packages().len()))?;
             Ok(Exit::Done)
         })
     }
@@ -74,8 +76,7 @@ async fn run(options: &Options, arguments: &[&str]) -> (Exit, String, String) {
 #[tokio::test]
 async fn a_distribution_brings_its_name_group_and_commands() {
     let desk = Desk::new().await;
-    desk.create::<kubepkg_api::Package>("a", serde_json::json!({}))
-        .await;
+    desk.create::<Package>("a", json!({})).await;
     let options = Options {
         name: "acme-pkg".into(),
         version: "9.9.9".into(),
@@ -152,4 +153,36 @@ async fn help_and_completions_have_the_vendors_name_and_no_hidden_command() {
     );
     // `lock` has its own `-o`, which names a file.
     assert_eq!(output(&cli, "acme -o json lock").await.0, Exit::Usage);
+}
+
+#[tokio::test]
+async fn replacing_or_editing_a_package_keeps_its_other_fields() {
+    let desk = Desk::new().await;
+    let web = json!({"valuesFrom": [{"kind": "Secret", "name": "login"}], "patches": [{"target": {"kind": "Pod"}, "patch": "{}"}]});
+    let mut spec = json!({"suspend": true, "driftPolicy": "Correct", "components": {"web": web}});
+    desk.create::<Package>("a", spec.clone()).await;
+    let cluster = kubepkg_cli::Cluster::open(desk.client.clone(), desk.group.clone())
+        .await
+        .unwrap();
+
+    let mut package = cluster.get_package("a").await.unwrap().unwrap();
+    package.spec.version = "2".into();
+    cluster
+        .api()
+        .replace("a", &kube::api::PostParams::default(), &package)
+        .await
+        .unwrap();
+    spec["version"] = json!("2");
+    assert_eq!(json!(desk.package("a").await.spec.without_defaults()), spec);
+
+    let edit = |package: &mut Package| {
+        // Someone else writes between the read and the patch.
+        if package.spec.suspend {
+            assert_eq!(desk.run(&["resume", "a"]).code, 0);
+        }
+        package.spec.variant = format!("suspended-{}", package.spec.suspend);
+    };
+    let edited = cluster.edit_package("a", false, edit).await.unwrap().spec;
+    assert_eq!(edited.variant, "suspended-false");
+    assert_eq!(json!(edited.components["web"]), web);
 }

@@ -14,7 +14,7 @@ async fn list_shows_how_packages_are() {
     );
 
     for name in ["cert-manager", "broken", "new"] {
-        desk.create::<kubepkg_api::Package>(name, json!({ "version": "~1.21" }))
+        desk.create::<kubepkg_api::v1::Package>(name, json!({ "version": "~1.21" }))
             .await;
     }
     desk.settle(
@@ -50,7 +50,8 @@ async fn history_is_oldest_first_and_missing_ones_are_told_apart() {
             "error: there is no package a in the cluster\n  try: kubepkg list\n"
         )
     );
-    desk.create::<kubepkg_api::Package>("a", json!({})).await;
+    desk.create::<kubepkg_api::v1::Package>("a", json!({}))
+        .await;
     let ran = desk.run(&["history", "a"]);
     assert_eq!(ran.code, 1);
     assert!(

@@ -5,7 +5,8 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::{
 };
 use kube::ResourceExt as _;
 use kube::api::{Patch, PatchParams, PostParams};
-use kubepkg_api::{Package, PackageSource, keys};
+use kubepkg_api::keys;
+use kubepkg_api::v1::{Package, PackageSource};
 use serde_json::{Value, json};
 
 use crate::desk::{Desk, source_spec};

@@ -2,7 +2,7 @@
 
 use std::io::{BufRead as _, BufReader, Read as _};
 
-use kubepkg_api::Package;
+use kubepkg_api::v1::Package;
 use serde_json::json;
 
 use crate::desk::Desk;

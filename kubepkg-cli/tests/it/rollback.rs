@@ -2,7 +2,8 @@
 
 use kube::ResourceExt as _;
 use kube::api::{Patch, PatchParams};
-use kubepkg_api::{Package, keys};
+use kubepkg_api::keys;
+use kubepkg_api::v1::Package;
 use serde_json::{Value, json};
 
 use crate::desk::{Desk, ran, until};

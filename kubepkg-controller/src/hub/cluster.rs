@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use kube::ResourceExt;
-use kubepkg_api::hub::{CLUSTER_FINALIZER, Sets};
+use kubepkg_api::v1::hub::{CLUSTER_FINALIZER, Sets};
 use kubepkg_api::{ClusterReason, ClusterStatus, condition, keys};
 
 use super::fleet::{Decision, Link, Member};

@@ -4,7 +4,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use kube::{Api, Client, Config, Resource};
-use kubepkg_api::{ApiGroup, PackageSetStatus, chain};
+use kubepkg_api::v1::PackageSetStatus;
+use kubepkg_api::{ApiGroup, chain};
 use tokio::sync::{Notify, watch};
 
 use super::fleet::{Fleet, Link};
@@ -19,7 +20,15 @@ pub trait Telemetry: Send + Sync {
     }
 
     /// The status of a set.
-    fn set(&self, name: &str, status: Option<&PackageSetStatus>) {
+    #[allow(deprecated, reason = "released implementations keep being called")]
+    fn set_status(&self, name: &str, status: Option<&PackageSetStatus>) {
+        self.set(name, status.cloned().map(Into::into).as_ref());
+    }
+
+    /// [`Self::set_status`] with the released type.
+    #[deprecated(note = "implement `set_status`")]
+    #[allow(deprecated, reason = "released signature")]
+    fn set(&self, name: &str, status: Option<&kubepkg_api::PackageSetStatus>) {
         let _ = (name, status);
     }
 

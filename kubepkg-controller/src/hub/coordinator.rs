@@ -15,9 +15,9 @@ use kube::api::{ListParams, ObjectMeta, Patch, PatchParams, PostParams};
 use kube::core::object::HasStatus;
 use kube::runtime::{WatchStreamExt, watcher};
 use kube::{Api, Resource, ResourceExt};
-use kubepkg_api::extended::{PackageSet, PackageSetSpec};
-use kubepkg_api::hub::{CLUSTER_FINALIZER, Set};
-use kubepkg_api::{Cluster, Guarded, Kind, chain, condition, keys};
+use kubepkg_api::v1::hub::{CLUSTER_FINALIZER, Set};
+use kubepkg_api::v1::{Cluster, PackageSet, PackageSetSpec};
+use kubepkg_api::{Guarded, Kind, chain, condition, keys};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::json;
@@ -114,7 +114,7 @@ impl Coordinator {
             let gone = self.ctx.fleet().sets.remove(&name);
             self.accept(gone.as_ref().map(|set| &set.object().metadata), None);
             self.malformed.remove(&name);
-            self.ctx.telemetry.set(&name, None);
+            self.ctx.telemetry.set_status(&name, None);
         }
         for guarded in update.changed {
             let name = guarded.name_any();
@@ -126,13 +126,11 @@ impl Coordinator {
                         error = invalid.error,
                         "the PackageSet is malformed and left as it is"
                     );
-                    let blank = PackageSet::new(&self.ctx.group, &name, PackageSetSpec::default());
+                    let mut blank =
+                        PackageSet::new(&self.ctx.group, &name, PackageSetSpec::default());
                     self.malformed.insert(name);
-                    Set::new(PackageSet {
-                        metadata: invalid.metadata,
-                        ..blank
-                    })
-                    .with_problem(invalid.error)
+                    blank.metadata = invalid.metadata;
+                    Set::new(blank).with_problem(invalid.error)
                 },
                 Set::new,
             );
@@ -150,7 +148,7 @@ impl Coordinator {
         if self.accept(known.as_ref(), Some(&set.object().metadata)) {
             self.ctx
                 .telemetry
-                .set(set.name(), set.object().status.as_deref());
+                .set_status(set.name(), set.object().status.as_ref());
             self.ctx.fleet().sets.insert(set.name().to_owned(), set);
         }
     }

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use kube::ResourceExt;
-use kubepkg_api::Cluster;
-use kubepkg_api::hub::{KEEP_PACKAGES, Key, MemberObject, Objects, Sets};
+use kubepkg_api::v1::Cluster;
+use kubepkg_api::v1::hub::{KEEP_PACKAGES, Key, MemberObject, Objects, Sets};
 
 #[derive(Default)]
 pub(super) struct Fleet {

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use kube::ResourceExt;
-use kubepkg_api::extended::PackageSetStatus;
-use kubepkg_api::hub::{Key, ObjectKind, Set, Step};
+use kubepkg_api::v1::PackageSetStatus;
+use kubepkg_api::v1::hub::{Key, ObjectKind, Set, Step};
 use kubepkg_api::{PackageSetReason, RolloutReason, SetCluster, condition, keys};
 
 use super::fleet::{Decision, Fleet, Link, Member, Snapshot};

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
-use kubepkg_api::extended::PackageSetStatus;
-use kubepkg_api::hub::{CLUSTER_FINALIZER, KEEP_PACKAGES, MemberObject, ObjectKind, Set};
+use kubepkg_api::v1::PackageSetStatus;
+use kubepkg_api::v1::hub::{CLUSTER_FINALIZER, KEEP_PACKAGES, MemberObject, ObjectKind, Set};
 use kubepkg_api::{condition, keys};
 use serde_json::{Value, from_value, json};
 

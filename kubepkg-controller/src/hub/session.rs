@@ -9,7 +9,7 @@ use futures::{StreamExt, TryStreamExt};
 use kube::api::{DeleteParams, DynamicObject, PostParams, Preconditions};
 use kube::runtime::watcher::{self, Event};
 use kube::{Api, Client, ResourceExt};
-use kubepkg_api::hub::{Key, MemberObject, ObjectKind};
+use kubepkg_api::v1::hub::{Key, MemberObject, ObjectKind};
 use kubepkg_api::{chain, keys};
 use tokio::time::{Instant, sleep_until};
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use kube::ResourceExt;
-use kubepkg_api::hub::{CLUSTER_FINALIZER, Key, ObjectKind, Objects, Set, Step, Wanted};
+use kubepkg_api::v1::hub::{CLUSTER_FINALIZER, Key, ObjectKind, Objects, Set, Step, Wanted};
 use kubepkg_api::{condition, keys};
 
 use super::fleet::{Fleet, Link};

@@ -5,7 +5,7 @@ use std::process::Command;
 use std::time::Instant;
 
 use jiff::Timestamp;
-use kubepkg_api::extended::{Repository, RepositorySpec};
+use kubepkg_api::v1::{Repository, RepositorySpec};
 use kubepkg_api::{ApiGroup, Kind};
 use kubepkg_repo::{
     Accepted, Admission, IndexBuilder, Loader, PrivateKey, Transports, write_index,
@@ -92,6 +92,6 @@ pub(crate) async fn load() -> Result<Accepted> {
     );
     Ok(loader
         .with_local_files()
-        .load(&repository()?, Timestamp::now())
+        .fetch(&repository()?, Timestamp::now())
         .await?)
 }

@@ -36,7 +36,7 @@ pub struct BundleWriter<'a> {
 }
 
 impl<'a> BundleWriter<'a> {
-    /// Bundles `members`, whose repositories were loaded into `catalog` by [`Loader::load`](crate::Loader::load).
+    /// Bundles `members`, whose repositories were loaded into `catalog` by [`Loader::fetch`](crate::Loader::fetch).
     pub fn new(catalog: &'a Catalog, members: impl IntoIterator<Item = Member>) -> Self {
         let mut members: Vec<_> = members.into_iter().collect();
         members.sort_by(|a, b| a.name.cmp(&b.name));

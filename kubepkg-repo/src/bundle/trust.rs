@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use async_trait::async_trait;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use kubepkg_api::extended::{Repository, RepositorySpec, RepositoryStatus};
+use kubepkg_api::v1::{Repository, RepositorySpec, RepositoryStatus};
 use kubepkg_api::{ApiGroup, Kind};
 
 use super::archive::{Archive, repository_entry};
@@ -32,7 +32,7 @@ pub struct ImportPolicy {
 
 impl ImportPolicy {
     /// Verifies every repository of the bundle with the keys in `trust`. Its URL is not used.
-    pub fn new(trust: RepositorySpec, admission: Admission) -> Self {
+    pub fn trusting(trust: RepositorySpec, admission: Admission) -> Self {
         Self {
             default_trust: trust,
             repositories: BTreeMap::new(),
@@ -44,7 +44,7 @@ impl ImportPolicy {
 
     /// Verifies the bundle's repository of the same name with this Repository's keys and status instead.
     #[must_use]
-    pub fn with_repository(mut self, repository: Repository) -> Self {
+    pub fn with_trusted_repository(mut self, repository: Repository) -> Self {
         self.repositories.insert(
             repository.metadata.name.clone().unwrap_or_default(),
             repository,
@@ -70,7 +70,7 @@ impl ImportPolicy {
                 if item["kind"] != Repository::KIND {
                     return Err(invalid(&place, "kind must be Repository"));
                 }
-                self = self.with_repository(
+                self = self.with_trusted_repository(
                     serde_path_to_error::deserialize(item)
                         .map_err(|error| invalid(&place, error))?,
                 );

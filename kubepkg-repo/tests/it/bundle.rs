@@ -49,7 +49,7 @@ async fn carries_charts_trees_images_and_the_root_chain() {
     Site::default()
         .loader(Admission::default())
         .with_local_files()
-        .load(&repository, day(9))
+        .fetch(&repository, day(9))
         .await
         .unwrap();
 }
@@ -205,7 +205,7 @@ async fn indexing_pins_charts_and_verifies_them_on_request() {
     let build = async |digest: &str, verify| {
         let (mut builder, mut component) = (IndexBuilder::default(), pinned.clone());
         component["chart"]["digest"] = digest.into();
-        builder.add("app.yaml:1", source("app", &json!({ "version": "1.0.0", "variants": [{ "name": "default", "components": [component] }] })))?;
+        builder.insert("app.yaml:1", source("app", &json!({ "version": "1.0.0", "variants": [{ "name": "default", "components": [component] }] })))?;
         builder.pin(&gap.charts, verify).await?;
         builder.build(day(1), None)
     };

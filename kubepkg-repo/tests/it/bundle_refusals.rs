@@ -166,7 +166,7 @@ async fn trust_comes_from_the_importing_side() {
         "index.yaml expired",
     );
     assert_fails(verify(&path, &gap.policy(), 200).await, "root.yaml expired");
-    let restricted = ImportPolicy::new(
+    let restricted = ImportPolicy::trusting(
         gap.repository.spec.clone(),
         Admission::default().with(AllowedRegistries::new(["a.example"])),
     );
@@ -176,7 +176,7 @@ async fn trust_comes_from_the_importing_side() {
     );
 
     let [other] = keys();
-    let wrong = ImportPolicy::new(pinning(&role(&[&other], 1)).spec, Admission::default());
+    let wrong = ImportPolicy::trusting(pinning(&role(&[&other], 1)).spec, Admission::default());
     assert_fails(
         verify(&path, &wrong, 9).await,
         "signed by 0 of the pinned root keys",
@@ -225,7 +225,7 @@ async fn unpinned_images_need_consent_and_admission() {
         (gap.upstream.address().to_string(), "no error"),
         ("a.example".to_owned(), "not in an allowed registry"),
     ] {
-        let policy = ImportPolicy::new(
+        let policy = ImportPolicy::trusting(
             gap.repository.spec.clone(),
             Admission::default().with(AllowedRegistries::new([registry])),
         );

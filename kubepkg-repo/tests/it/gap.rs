@@ -5,7 +5,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use kubepkg_api::Digest;
-use kubepkg_api::extended::Repository;
+use kubepkg_api::v1::Repository;
 use kubepkg_repo::bundle::{
     Bundle, BundleError, BundleWriter, ImportPolicy, Member, Progress, Verified,
 };
@@ -132,7 +132,7 @@ impl Gap {
         let accepted = self
             .site
             .loader(Admission::default())
-            .load(&self.repository, day(generated))
+            .fetch(&self.repository, day(generated))
             .await
             .unwrap();
         (
@@ -163,7 +163,7 @@ impl Gap {
     }
 
     pub(crate) fn policy(&self) -> ImportPolicy {
-        ImportPolicy::new(self.repository.spec.clone(), Admission::default())
+        ImportPolicy::trusting(self.repository.spec.clone(), Admission::default())
             .with_site(&self.path("site"))
     }
 

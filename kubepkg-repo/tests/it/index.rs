@@ -29,7 +29,7 @@ fn merging_keeps_published_versions_unchanged() {
     );
     let merge = |spec| {
         let mut builder = IndexBuilder::merging(&Index::parse(published.as_bytes()).unwrap())?;
-        builder.add("app.yaml:1", source("app", &spec))?;
+        builder.insert("app.yaml:1", source("app", &spec))?;
         builder.build(day(1), Some(day(121)))
     };
     assert_eq!(merge(json!({ "version": "1.0.0" })).unwrap(), published);

@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex};
 
 use async_trait::async_trait;
 use jiff::Timestamp;
-use kubepkg_api::extended::Repository;
-use kubepkg_api::{Digest, PackageSource, chain};
+use kubepkg_api::v1::{PackageSource, Repository};
+use kubepkg_api::{Digest, chain};
 use kubepkg_repo::{
     Admission, IndexBuilder, Loader, PrivateKey, Response, Role, Root, Signatures, Transport,
     TransportError, Transports,
@@ -125,7 +125,7 @@ pub(crate) fn source(name: &str, spec: &Value) -> PackageSource {
 pub(crate) fn index(generated: i64, packages: &[(&str, Value)]) -> String {
     let mut builder = IndexBuilder::default();
     for (name, spec) in packages {
-        builder.add("test", source(name, spec)).unwrap();
+        builder.insert("test", source(name, spec)).unwrap();
     }
     builder
         .build(day(generated), Some(day(generated + 120)))

@@ -1,7 +1,7 @@
 //! Accepting and refusing repositories. The threat model page refers to these tests by name.
 
 use kubepkg_api::RepositoryReason;
-use kubepkg_api::extended::Repository;
+use kubepkg_api::v1::Repository;
 use kubepkg_repo::{
     Accepted, Admission, Index, IndexBuilder, LoadError, Loader, Policy, PrivateKey, Refusal,
 };
@@ -52,7 +52,7 @@ impl Client {
     async fn refresh(&mut self, today: i64) -> Result<Accepted, LoadError> {
         let result = self
             .loader
-            .refresh(&mut self.repository, self.accepted.as_ref(), day(today))
+            .update(&mut self.repository, self.accepted.as_ref(), day(today))
             .await;
         self.accepted = result.as_ref().ok().cloned().or(self.accepted.take());
         let recorded = self
@@ -143,7 +143,7 @@ async fn refuses_index_older_than_accepted() {
     ] {
         client.site.publish(&index(generated, &[]), &[&key]).await;
         assert_fails(
-            client.loader.load(&client.repository, day(9)).await,
+            client.loader.fetch(&client.repository, day(9)).await,
             expected,
         );
         assert_fails(client.refresh(9).await, expected);
@@ -176,7 +176,7 @@ async fn unchanged_files_are_not_downloaded_but_still_expire() {
     client.rotate(2, &owner, &ci).await;
     let accepted = client
         .loader
-        .load(&client.repository, day(115))
+        .fetch(&client.repository, day(115))
         .await
         .unwrap();
     assert!(accepted.warnings(day(115))[0].contains("the index expires"));
@@ -269,7 +269,7 @@ async fn refuses_forked_chain() {
     client.rotate(3, &stolen, &ci).await;
     assert_fails(client.refresh(2).await, "root keys of version 2");
     assert_fails(
-        client.loader.load(&client.repository, day(2)).await,
+        client.loader.fetch(&client.repository, day(2)).await,
         "fork refused",
     );
 }
@@ -311,7 +311,7 @@ async fn key_rotation_recovers_from_a_fast_forward() {
     client.rotate(2, &owner, &fresh).await;
     client.site.publish(&index(3, &[]), &[&fresh]).await;
     assert_fails(
-        client.loader.load(&client.repository, day(3)).await,
+        client.loader.fetch(&client.repository, day(3)).await,
         "rollback refused",
     );
     assert_eq!(
@@ -327,7 +327,7 @@ async fn only_the_status_remembers_what_was_accepted() {
     client.site.publish(&index(0, &[]), &[&ci]).await;
     let mut stored: Repository = serde_json::from_value(json!(client.repository)).unwrap();
     assert_fails(
-        client.loader.refresh(&mut stored, None, day(2)).await,
+        client.loader.update(&mut stored, None, day(2)).await,
         "rollback refused",
     );
     client.repository.status = None;
@@ -351,11 +351,11 @@ async fn refuses_endless_data() {
     let mut local = repository(json!({ "allowUnsigned": true }));
     local.spec.url = format!("file://{}", file.path().display());
     assert_fails(
-        client.loader.load(&local, day(2)).await,
+        client.loader.fetch(&local, day(2)).await,
         "the scheme must be one of http, https, test",
     );
     assert_fails(
-        client.loader.with_local_files().load(&local, day(2)).await,
+        client.loader.with_local_files().fetch(&local, day(2)).await,
         "larger than the limit",
     );
 }

@@ -1,7 +1,7 @@
 //! Bundles: the reader never panics, and a bundle that verifies still holds the layer that its image pins.
 
 use kubepkg_api::Digest;
-use kubepkg_api::extended::RepositorySpec;
+use kubepkg_api::v1::RepositorySpec;
 use kubepkg_repo::bundle::{Bundle, ImportPolicy, Progress, Verified};
 use kubepkg_repo::{Admission, Index};
 use serde_json::json;
@@ -27,7 +27,7 @@ fn verify(input: &[u8]) -> Option<Verified> {
     let bundle = Bundle::open(file.path()).ok()?;
     let mut trust = RepositorySpec::default();
     trust.allow_unsigned = true;
-    let policy = ImportPolicy::new(trust, Admission::default()).allow_unpinned_images(true);
+    let policy = ImportPolicy::trusting(trust, Admission::default()).allow_unpinned_images(true);
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_time()
         .build()

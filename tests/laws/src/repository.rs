@@ -68,7 +68,7 @@ pub(crate) fn index(names: &[&str], images: &[String]) -> String {
         let spec = json!({ "version": "1.0.0", "images": images, "variants": [{ "name": "default", "requires": [{ "package": "db", "version": ">=1 <2" }] }] });
         let source = serde_json::from_value(json!({ "metadata": { "name": name }, "spec": spec }));
         builder
-            .add(name, source.expect("a PackageSource"))
+            .insert(name, source.expect("a PackageSource"))
             .expect("a valid source");
     }
     builder

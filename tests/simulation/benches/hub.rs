@@ -12,7 +12,8 @@ use std::{env, fs};
 
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
-use kubepkg_api::{ApiGroup, PackageSet};
+use kubepkg_api::ApiGroup;
+use kubepkg_api::v1::PackageSet;
 use kubepkg_controller::hub::Hub;
 use kubepkg_simulation::hub::servers::{Outcome, apply, operate, register, server, until_set};
 use serde_json::json;

@@ -11,9 +11,8 @@ use k8s_openapi::api::core::v1::Namespace;
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::api::{Api, ListParams, Patch, PatchParams, PostParams, WatchEvent, WatchParams};
 use kube::{Client, ResourceExt as _};
-use kubepkg_api::{
-    ApiGroup, Kind as _, Package, PackageSource, PackageSourceSpec, condition, keys,
-};
+use kubepkg_api::v1::{Package, PackageSource};
+use kubepkg_api::{ApiGroup, Kind as _, PackageSourceSpec, condition, keys};
 use kubepkg_backend::v2::Backend as _;
 use kubepkg_backend::{HelmBackend, HelmBackendOptions};
 use kubepkg_controller::package::{self, Context, NoTelemetry, Settings};

@@ -8,8 +8,9 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::api::{DeleteParams, ListParams, Patch};
 use kube::runtime::wait::{await_condition, conditions};
 use kube::{Api, ResourceExt};
-use kubepkg_api::hub::{KEEP_PACKAGES, Set};
-use kubepkg_api::{Cluster as Member, ClusterSpec, DEFAULT_KUBECONFIG_KEY, Kind, SecretKeyRef};
+use kubepkg_api::v1::Cluster as Member;
+use kubepkg_api::v1::hub::{KEEP_PACKAGES, Set};
+use kubepkg_api::{ClusterSpec, DEFAULT_KUBECONFIG_KEY, Kind, SecretKeyRef};
 use serde_json::json;
 
 use super::account;
@@ -45,62 +46,62 @@ impl Registration {
             create_service_account: false,
         }
     }
-}
 
-/// Stores the kubeconfig in the Secret `cluster-NAME`, and creates or updates the Cluster.
-///
-/// # Errors
-/// The kubeconfig needs a plugin, the name or a label is invalid, or a request fails.
-pub async fn register(hub: &Cluster, registration: Registration) -> Result<Member, HubError> {
-    let Registration {
-        name,
-        mut config,
-        labels,
-        namespace,
-        create_service_account,
-    } = registration;
-    let secret = secret_name(&name);
-    let kubeconfig_secret_ref = SecretKeyRef {
-        namespace: namespace.clone(),
-        name: secret.clone(),
-        key: DEFAULT_KUBECONFIG_KEY.to_owned(),
-    };
-    let mut member = Member::new(
-        hub.group(),
-        &name,
-        ClusterSpec {
-            kubeconfig_secret_ref,
-        },
-    );
-    member.metadata.labels = Some(labels);
-    let exists = find(hub, &name).await?.is_some();
-    let write = async |dry_run| {
-        if exists {
-            hub.change(&name, &Patch::Merge(json!(member)), dry_run)
-                .await
-        } else {
-            hub.create(&member, dry_run).await
+    /// Stores the kubeconfig in the Secret `cluster-NAME`, and creates or updates the Cluster.
+    ///
+    /// # Errors
+    /// The kubeconfig needs a plugin, the name or a label is invalid, or a request fails.
+    pub async fn apply(self, hub: &Cluster) -> Result<Member, HubError> {
+        let Self {
+            name,
+            mut config,
+            labels,
+            namespace,
+            create_service_account,
+        } = self;
+        let secret = secret_name(&name);
+        let kubeconfig_secret_ref = SecretKeyRef {
+            namespace: namespace.clone(),
+            name: secret.clone(),
+            key: DEFAULT_KUBECONFIG_KEY.to_owned(),
+        };
+        let mut member = Member::new(
+            hub.group(),
+            &name,
+            ClusterSpec {
+                kubeconfig_secret_ref,
+            },
+        );
+        member.metadata.labels = Some(labels);
+        let exists = find(hub, &name).await?.is_some();
+        let write = async |dry_run| {
+            if exists {
+                hub.change(&name, &Patch::Merge(json!(member)), dry_run)
+                    .await
+            } else {
+                hub.create(&member, dry_run).await
+            }
+        };
+        write(true).await?;
+        if create_service_account {
+            let (user, token) =
+                account::create(config.client().await?, hub.group(), &namespace).await?;
+            config = config.with_token(&user, token);
         }
-    };
-    write(true).await?;
-    if create_service_account {
-        let (user, token) =
-            account::create(config.client().await?, hub.group(), &namespace).await?;
-        config = config.with_token(&user, token);
+        let data = json!({ "data": { DEFAULT_KUBECONFIG_KEY: ByteString(config.stored().await?.into_bytes()) } });
+        account::ensure_namespace(&hub.client(), &namespace).await?;
+        account::apply(
+            &Api::<Secret>::namespaced(hub.client(), &namespace),
+            &secret,
+            data,
+        )
+        .await?;
+        Ok(write(false).await?)
     }
-    let data = json!({ "data": { DEFAULT_KUBECONFIG_KEY: ByteString(config.stored().await?.into_bytes()) } });
-    account::ensure_namespace(&hub.client(), &namespace).await?;
-    account::apply(
-        &Api::<Secret>::namespaced(hub.client(), &namespace),
-        &secret,
-        data,
-    )
-    .await?;
-    Ok(write(false).await?)
 }
 
 /// Deletes a Cluster, waits until the hub has removed what its sets wrote there, and deletes the Secret that
-/// [`register`] made. With `keep_packages` the member is left as it is and need not be reachable.
+/// [`Registration::apply`] made. With `keep_packages` the member is left as it is and need not be reachable.
 ///
 /// # Errors
 /// There is no such Cluster, the cleanup takes longer than `timeout`, or a request fails.

@@ -7,9 +7,9 @@ use futures::{StreamExt, stream};
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{DynamicObject, ListParams, Patch, PatchParams, ValidationDirective};
 use kube::{Api, ResourceExt};
-use kubepkg_api::extended::PackageSet;
-use kubepkg_api::hub::{Key, MemberObject, ObjectKind, Objects, Set, Sets, Step};
-use kubepkg_api::{Cluster as Member, Kind, chain};
+use kubepkg_api::v1::hub::{Key, MemberObject, ObjectKind, Objects, Set, Sets, Step};
+use kubepkg_api::v1::{Cluster as Member, PackageSet};
+use kubepkg_api::{Kind, chain};
 use kubepkg_repo::Loader;
 use kubepkg_yaml::Limits;
 use serde::Serialize;
@@ -276,10 +276,8 @@ async fn read(hub: &Cluster, file: &Path, existing: &Sets) -> Result<Vec<Set>, H
         let mut object: PackageSet =
             serde_path_to_error::deserialize(value).map_err(|error| invalid(&error))?;
         if let Some(current) = existing.get(&name) {
-            object = PackageSet {
-                spec: object.spec,
-                ..current.object().clone()
-            };
+            object.metadata.clone_from(&current.object().metadata);
+            object.status.clone_from(&current.object().status);
         }
         let set = Set::new(object);
         if let Some(problem) = set.problem() {
@@ -314,7 +312,7 @@ async fn observe(hub: &Cluster, member: &Member) -> Result<(Objects, MemberState
     let (mut objects, mut state) = (
         Objects::new(),
         MemberState {
-            view: cluster.view().await?.0,
+            view: cluster.offered().await?.0,
             ..MemberState::default()
         },
     );

@@ -4,21 +4,21 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
 use jiff::Timestamp;
-use kubepkg_api::extended::{Repository, RepositorySpec};
-use kubepkg_api::hub::{Key, ObjectKind, Set};
 use kubepkg_api::shape::{self, shapes};
-use kubepkg_api::{ApiGroup, Kind, PackageSourceSpec, PackageSpec, Requirement, chain};
+use kubepkg_api::v1::hub::{Key, ObjectKind, Set};
+use kubepkg_api::v1::{PackageSpec, Repository, RepositorySpec};
+use kubepkg_api::{ApiGroup, Kind, PackageSourceSpec, Requirement, chain};
 use kubepkg_repo::{Accepted, Catalog, Loader};
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::view::{View, repository_of};
+use crate::inventory::{Inventory, repository_of};
 
 #[derive(Clone, Default)]
 pub(super) struct MemberState {
     /// The spec of every Package and Repository.
     pub(super) specs: BTreeMap<Key, Value>,
-    pub(super) view: View,
+    pub(super) view: Inventory,
 }
 
 impl MemberState {
@@ -84,7 +84,7 @@ impl<'a> Indexes<'a> {
         let shapes = shapes(
             packages
                 .iter()
-                .map(|(name, (spec, source))| shape::Member::new(name, spec, source)),
+                .map(|(name, (spec, source))| shape::Member::of(name, spec, source)),
         );
         for (name, (spec, source)) in &packages {
             let variant = match shapes.get(*name) {
@@ -131,7 +131,7 @@ impl<'a> Indexes<'a> {
                     );
                     slot.insert(
                         self.loader
-                            .load(&repository, Timestamp::now())
+                            .fetch(&repository, Timestamp::now())
                             .await
                             .map_err(|error| chain(&error)),
                     )
@@ -150,7 +150,7 @@ impl<'a> Indexes<'a> {
 fn source<'a>(
     name: &str,
     spec: &PackageSpec,
-    view: &'a View,
+    view: &'a Inventory,
     catalog: &'a Catalog,
 ) -> Result<&'a PackageSourceSpec, String> {
     let installed = view.sources.get(name);
@@ -172,7 +172,7 @@ fn source<'a>(
     }
 }
 
-fn unmet(requirement: &Requirement, packages: &Packages, view: &View) -> Option<String> {
+fn unmet(requirement: &Requirement, packages: &Packages, view: &Inventory) -> Option<String> {
     let target = requirement.target();
     let wanted = format!("{target} {}", requirement.version)
         .trim_end()

@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 
 use kubepkg_api::shape::{Member, Shape, ShapeError, merge_values, shapes};
-use kubepkg_api::{Component, PackageSpec, Requirement};
+use kubepkg_api::v1::PackageSpec;
+use kubepkg_api::{Component, Requirement};
 
 use super::proposal::enabled_components;
 use super::refusal::PlanError;
 use super::step::Why;
 use super::supply::Source;
 use super::target::Target;
+use crate::inventory::{Inventory, stays};
 use crate::values::{Overrides, leaf_paths};
-use crate::view::{View, stays};
 
 pub(super) struct Choice<'a> {
     pub(super) name: String,
@@ -40,7 +41,7 @@ impl Choice<'_> {
 }
 
 pub(super) struct Outcome<'a> {
-    pub(super) before: &'a View,
+    pub(super) before: &'a Inventory,
     pub(super) choices: BTreeMap<String, Choice<'a>>,
     /// For each package, the packages that require it by name.
     requirers: BTreeMap<String, Vec<String>>,
@@ -48,10 +49,10 @@ pub(super) struct Outcome<'a> {
 
 impl<'a> Outcome<'a> {
     /// Shapes the choices with the operator's rule.
-    pub(super) fn new(before: &'a View, choices: Vec<Choice<'a>>) -> Result<Self, PlanError> {
+    pub(super) fn new(before: &'a Inventory, choices: Vec<Choice<'a>>) -> Result<Self, PlanError> {
         let installed = before.packages.iter().filter(|(_, package)| stays(package));
         let old = shapes(installed.filter_map(|(name, package)| {
-            Some(Member::new(
+            Some(Member::of(
                 name,
                 &package.spec,
                 &before.sources.get(name)?.spec,
@@ -60,7 +61,7 @@ impl<'a> Outcome<'a> {
         let new = shapes(
             choices
                 .iter()
-                .map(|choice| Member::new(&choice.name, &choice.spec, choice.source.spec)),
+                .map(|choice| Member::of(&choice.name, &choice.spec, choice.source.spec)),
         );
         let mut outcome = Self {
             before,

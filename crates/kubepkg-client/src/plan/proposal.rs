@@ -2,8 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use kube::ResourceExt as _;
 use kubepkg_api::shape::Shape;
-use kubepkg_api::{Component, PackageSourceSpec, PackageSpec};
+use kubepkg_api::v1::{Package, PackageSpec};
+use kubepkg_api::{Component, PackageSourceSpec};
 use kubepkg_repo::Release;
 use serde_json::{Map, Value};
 
@@ -26,6 +28,11 @@ impl Proposal {
     pub fn packages(&self) -> &[Resolved] {
         &self.packages
     }
+
+    /// Whether it changes the values of any Package.
+    pub fn sets_values(&self) -> bool {
+        self.packages.iter().any(|package| package.sets_values)
+    }
 }
 
 /// One package as the operator will install it.
@@ -41,7 +48,11 @@ pub struct Resolved {
     /// The spec of its PackageSource.
     pub source: PackageSourceSpec,
     /// The spec of its Package.
-    pub spec: PackageSpec,
+    pub package: PackageSpec,
+    /// The part of that spec which the released type holds.
+    #[deprecated(note = "use `package`")]
+    #[allow(deprecated, reason = "released field")]
+    pub spec: kubepkg_api::PackageSpec,
     /// The variant it runs.
     pub variant: String,
     /// The values that its requirers pass, by component.
@@ -58,15 +69,28 @@ pub struct Resolved {
 }
 
 impl Resolved {
-    pub(crate) fn new_annotations(&self) -> impl Iterator<Item = (String, String)> {
-        self.annotations
-            .iter()
-            .filter_map(|(key, value)| Some(((*key).to_owned(), value.clone()?)))
+    /// Gives a Package the planned spec and annotations.
+    pub(crate) fn write_to(&self, package: &mut Package) {
+        package.spec.clone_from(&self.package);
+        for (key, value) in &self.annotations {
+            match value {
+                Some(value) => package
+                    .annotations_mut()
+                    .insert((*key).to_owned(), value.clone()),
+                None => package.annotations_mut().remove(*key),
+            };
+        }
+    }
+
+    #[allow(deprecated, reason = "keeps the released field in step")]
+    pub(crate) fn set_package(&mut self, spec: PackageSpec) {
+        self.spec = spec.clone().into();
+        self.package = spec;
     }
 
     /// The enabled components of its variant, including hooks.
     pub fn components(&self) -> impl Iterator<Item = &Component> {
-        enabled_components(&self.source, &self.variant, &self.spec)
+        enabled_components(&self.source, &self.variant, &self.package)
     }
 }
 

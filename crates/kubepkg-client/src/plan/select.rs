@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kubepkg_api::conflict::Party;
 use kubepkg_api::shape::{Member, Shape, shapes};
-use kubepkg_api::{Package, Requirement, UNVERSIONED};
+use kubepkg_api::v1::Package;
+use kubepkg_api::{Requirement, UNVERSIONED};
 use kubepkg_resolve::{
     Catalog, Constraint, Dependency, Problem, Release, Selected, Version, solve,
 };
@@ -18,7 +19,7 @@ use super::refusal::PlanError;
 use super::step::Why;
 use super::supply::{Source, Supply};
 use super::target::{Target, pin};
-use crate::view::stays;
+use crate::inventory::stays;
 
 /// An installed package, at the version and variant that it converges to without this plan.
 struct Installed<'a> {
@@ -89,13 +90,13 @@ fn installed<'a>(supply: &Supply<'a>) -> BTreeMap<&'a str, Installed<'a>> {
     let mut shapes = shapes(
         found
             .iter()
-            .map(|(name, package, source)| Member::new(name, &package.spec, source.spec)),
+            .map(|(name, package, source)| Member::of(name, &package.spec, source.spec)),
     );
     let entries = found.into_iter().map(|(name, package, source)| {
         let shape = shapes
             .remove(name)
             .and_then(Result::ok)
-            .unwrap_or_else(|| Shape::unshaped(&package.spec));
+            .unwrap_or_else(|| Shape::of(&package.spec));
         (
             name,
             Installed {

@@ -7,8 +7,8 @@ use kubepkg_api::PackageSourceSpec;
 use kubepkg_repo::{Catalog, Offer, Release};
 
 use super::step::Origin;
+use crate::inventory::{Inventory, repository_of, stays};
 use crate::versions;
-use crate::view::{View, repository_of, stays};
 
 /// One version of a package.
 #[derive(Clone, Copy, Debug)]
@@ -42,13 +42,13 @@ impl<'a> Source<'a> {
 }
 
 pub(super) struct Supply<'a> {
-    pub(super) view: &'a View,
+    pub(super) view: &'a Inventory,
     pub(super) catalog: Option<&'a Catalog>,
     providers: OnceCell<BTreeMap<&'a str, BTreeSet<&'a str>>>,
 }
 
 impl<'a> Supply<'a> {
-    pub(super) fn new(view: &'a View, catalog: Option<&'a Catalog>) -> Self {
+    pub(super) fn new(view: &'a Inventory, catalog: Option<&'a Catalog>) -> Self {
         Self {
             view,
             catalog,

@@ -1,13 +1,13 @@
 //! What an install, an upgrade or a lock file asks of one package.
 
-use kubepkg_api::Package;
+use kubepkg_api::v1::Package;
 
 use super::refusal::PlanError;
 use super::step::Request;
 use super::supply::Supply;
+use crate::inventory::dependency_reason;
 use crate::lock::Locked;
 use crate::versions;
-use crate::view::dependency_reason;
 
 #[derive(Clone, Debug)]
 pub(super) struct Target {

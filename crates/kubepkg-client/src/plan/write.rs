@@ -3,7 +3,8 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
-use kubepkg_api::{Package, PackageSpec, Requirement, keys};
+use kubepkg_api::v1::Package;
+use kubepkg_api::{Requirement, keys};
 
 use super::notes::notes;
 use super::outcome::{Choice, Outcome};
@@ -11,8 +12,8 @@ use super::proposal::Resolved;
 use super::step::{Action, Step, Why, Write};
 use super::supply::Supply;
 use crate::goal::ready;
+use crate::inventory::dependency_reason;
 use crate::versions;
-use crate::view::dependency_reason;
 
 pub(super) fn step(
     supply: &Supply<'_>,
@@ -28,15 +29,16 @@ pub(super) fn step(
         .sources
         .get(&choice.name)
         .map(|source| &source.spec);
+    let mut spec = choice.spec.clone();
+    spec.version = constraint(supply, outcome, choice);
+    #[allow(deprecated, reason = "fills the released field")]
     let resolved = Resolved {
         name: choice.name.clone(),
         repository: choice.source.repository.map(str::to_owned),
         release: choice.source.release.cloned(),
         source: choice.source.spec.clone(),
-        spec: PackageSpec {
-            version: constraint(supply, outcome, choice),
-            ..choice.spec.clone()
-        },
+        spec: spec.clone().into(),
+        package: spec,
         variant: choice.variant.clone(),
         passed_values: choice.shape.values().clone(),
         requires,
@@ -111,7 +113,9 @@ fn annotations(
 
 fn write(package: Option<&Package>, resolved: &Resolved) -> Option<Write> {
     let Resolved {
-        spec, annotations, ..
+        package: spec,
+        annotations,
+        ..
     } = resolved;
     let changed = |old: &str, new: &str| (old != new).then(|| new.to_owned());
     let Some(package) = package else {

@@ -35,7 +35,7 @@ fn a_lock_is_reproduced_although_newer_versions_exist() {
             .changes_anything()
     );
     assert!(
-        Lock::of_cluster(&world.view)
+        Lock::of_running(&world.view)
             .unwrap_err()
             .to_string()
             .contains("not ready")

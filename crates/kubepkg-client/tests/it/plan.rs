@@ -71,7 +71,7 @@ fn the_constraint_excludes_versions_that_the_solver_rejected() {
 fn an_already_broken_package_blocks_only_plans_that_touch_it() {
     let mut world = distribution();
     world.install("distro@1");
-    world.view.packages.remove("lib");
+    world.view.packages_mut().remove("lib");
     assert_eq!(world.install("other"), ["install other 1.0.0 (~1.0)"]);
     assert_eq!(world.install("lib"), ["install lib 1.1.0 (~1.1)"]);
 }
@@ -90,9 +90,18 @@ fn hand_written_sources_win_and_repositories_shadow() {
             .refusal("lib@2")
             .contains("available versions of lib: 1.0.5")
     );
-    world.view.packages.get_mut("lib").unwrap().spec.repository = "main".into();
+    world
+        .view
+        .packages_mut()
+        .get_mut("lib")
+        .unwrap()
+        .spec
+        .repository = "main".into();
     assert_eq!(world.install("lib@2"), ["upgrade lib 2.0.0 (2)"]);
-    world.view.sources.insert("lib".into(), plain("lib@1.9.0"));
+    world
+        .view
+        .sources_mut()
+        .insert("lib".into(), plain("lib@1.9.0"));
     assert_eq!(world.install("distro")[0], "downgrade lib 1.9.0 (~1.9)");
 }
 
@@ -259,7 +268,7 @@ fn operations_can_be_spawned() {
     let _ = |cluster: kubepkg_client::Cluster, loader, request| {
         tokio::spawn(async move {
             let repositories =
-                kubepkg_client::Repositories::load(&cluster, &loader, Vec::new()).await?;
+                kubepkg_client::Repositories::fetch(&cluster, &loader, Vec::new()).await?;
             let installer = kubepkg_client::Installer::new(&cluster, repositories).await?;
             let goals = installer
                 .apply(&installer.adopt(&request, None, &[]).await?.proposal)
@@ -268,8 +277,8 @@ fn operations_can_be_spawned() {
                 .wait(&goals, std::time::Duration::ZERO, |_| ())
                 .await?;
             cluster
-                .remove(
-                    &cluster.view().await?.0,
+                .uninstall(
+                    &cluster.inventory().await?.0,
                     &[],
                     kubepkg_client::RemoveOptions::default(),
                 )

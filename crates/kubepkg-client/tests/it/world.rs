@@ -1,9 +1,10 @@
 //! A repository and a cluster as plain data.
 
 use kube::ResourceExt as _;
-use kubepkg_api::{ApiGroup, Kind as _, Package, PackageSource, keys};
+use kubepkg_api::v1::{Package, PackageSource};
+use kubepkg_api::{ApiGroup, Kind as _, keys};
 use kubepkg_client::plan::{PlanError, Write};
-use kubepkg_client::{Overrides, Planner, Proposal, View};
+use kubepkg_client::{Inventory, Overrides, Planner, Proposal};
 use kubepkg_repo::{Accepted, Admission, Catalog, Index, IndexBuilder};
 use serde_json::{Value, json};
 
@@ -52,7 +53,7 @@ pub(crate) fn repository(
 ) -> Accepted {
     let mut builder = IndexBuilder::default();
     for source in sources {
-        builder.add("test", source).unwrap();
+        builder.insert("test", source).unwrap();
     }
     let text = builder.build(jiff::Timestamp::UNIX_EPOCH, None).unwrap();
     Accepted::trusted(name, priority, Index::parse(text.as_bytes()).unwrap())
@@ -60,7 +61,7 @@ pub(crate) fn repository(
 
 #[derive(Default)]
 pub(crate) struct World {
-    pub(crate) view: View,
+    pub(crate) view: Inventory,
     pub(crate) catalog: Catalog,
     pub(crate) values: Overrides,
 }
@@ -82,7 +83,7 @@ impl World {
     }
 
     pub(crate) fn planner(&self) -> Planner<'_> {
-        Planner::new(&self.view)
+        Planner::of(&self.view)
             .catalog(&self.catalog)
             .values(&self.values)
     }
@@ -121,10 +122,10 @@ impl World {
                 .unwrap();
             let package = self
                 .view
-                .packages
+                .packages_mut()
                 .entry(name.clone())
-                .or_insert_with(|| Package::new(&group, name, resolved.spec.clone()));
-            package.spec = resolved.spec.clone();
+                .or_insert_with(|| Package::new(&group, name, resolved.package.clone()));
+            package.spec = resolved.package.clone();
             package
                 .status
                 .get_or_insert_default()
@@ -146,12 +147,12 @@ impl World {
                     .clone()
                     .map(|name| (keys::REPOSITORY_LABEL.into(), name)),
             );
-            self.view.sources.insert(name.clone(), source);
+            self.view.sources_mut().insert(name.clone(), source);
             lines.push(format!(
                 "{} {name} {} ({})",
                 step.action.as_str(),
                 step.to,
-                resolved.spec.version
+                resolved.package.version
             ));
         }
         lines

@@ -96,7 +96,7 @@ async fn with_suggestion(error: CliError, context: &Context) -> CliError {
     | CliError::Removal(RemovalError::NotInstalled { package })
     | CliError::Plan(PlanError::NotInstalled { package, .. }) = &error
         && let Ok(cluster) = context.cluster().await
-        && let Ok((view, _)) = cluster.view().await
+        && let Ok((view, _)) = cluster.inventory().await
         && let Some(nearest) = view.nearest(package)
     {
         return CliError::other(format!("{error}\ndid you mean: {nearest}"));

@@ -32,6 +32,7 @@ impl Cluster {
     ///
     /// # Errors
     /// [`CliError::Request`].
+    #[deprecated(note = "use `kubepkg_client::Cluster::inventory`")]
     pub async fn view(&self) -> Result<(View, Vec<String>), CliError> {
         Ok(self.0.view().await?)
     }
@@ -51,6 +52,7 @@ impl Cluster {
     ///
     /// # Errors
     /// [`CliError::Request`].
+    #[deprecated(note = "use `kubepkg_client::Cluster::get_package`")]
     pub async fn package(&self, name: &str) -> Result<Option<Package>, CliError> {
         Ok(self.0.package(name).await?)
     }
@@ -59,6 +61,7 @@ impl Cluster {
     ///
     /// # Errors
     /// [`CliError::Request`].
+    #[deprecated(note = "use `kubepkg_client::Cluster::list_revisions`")]
     pub async fn revisions(
         &self,
         package: &str,
@@ -70,6 +73,7 @@ impl Cluster {
     ///
     /// # Errors
     /// [`CliError::Request`].
+    #[deprecated(note = "use `kubepkg_client::Cluster::create`")]
     pub async fn create(&self, package: &Package, dry_run: bool) -> Result<Package, CliError> {
         Ok(self.0.create(package, dry_run).await?)
     }
@@ -78,6 +82,7 @@ impl Cluster {
     ///
     /// # Errors
     /// [`CliError::Request`].
+    #[deprecated(note = "use `kubepkg_client::Cluster::edit_package`")]
     pub async fn patch(
         &self,
         package: &Package,
@@ -91,6 +96,7 @@ impl Cluster {
     ///
     /// # Errors
     /// [`CliError::Request`].
+    #[deprecated(note = "use `kubepkg_client::Cluster::delete_package`")]
     pub async fn delete(&self, package: &Package, dry_run: bool) -> Result<(), CliError> {
         Ok(self.0.delete(package, dry_run).await?)
     }
@@ -99,6 +105,7 @@ impl Cluster {
     ///
     /// # Errors
     /// [`CliError::Request`].
+    #[deprecated(note = "use `kubepkg_client::Cluster::write_source`")]
     pub async fn apply_source(
         &self,
         name: &str,

@@ -9,6 +9,7 @@ pub use crate::show::{plan_json as json, plan_table as table};
 ///
 /// # Errors
 /// [`PlanError`].
+#[deprecated(note = "use `kubepkg_client::Planner`")]
 pub fn plan(view: &View, requests: &[Request], variant: Option<&str>) -> Result<Plan, PlanError> {
     Ok(Planner::new(view)
         .variant(variant)

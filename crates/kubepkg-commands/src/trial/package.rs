@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use kubepkg_api::{ApiGroup, PackageSource, PackageSourceSpec};
+use kubepkg_api::v1::PackageSource;
+use kubepkg_api::{ApiGroup, PackageSourceSpec};
 use kubepkg_helm::{ArchiveTimes, Chart, ChartLimits};
 use kubepkg_sandbox::ChartServer;
 use serde_json::{Value, json};

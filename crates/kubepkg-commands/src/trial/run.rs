@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use kube::api::DynamicObject;
-use kubepkg_api::{ApiGroup, GoDuration, Kind as _, Package, PackageSpec, Upgrade, Variant};
+use kubepkg_api::v1::{Package, PackageSpec};
+use kubepkg_api::{ApiGroup, GoDuration, Kind as _, Upgrade, Variant};
 use kubepkg_client::Goals;
 
 use super::check::check;
@@ -217,27 +218,25 @@ impl Life<'_> {
     }
 
     async fn version(&self, tried: &Tried, out: &mut Out) -> Result<(), CliError> {
-        let before = self.cluster.package(&tried.name).await?;
+        let before = self.cluster.get_package(&tried.name).await?;
         self.cluster
-            .apply_source(&tried.name, &tried.document, false)
+            .write_source(&tried.name, &tried.document, false)
             .await?;
         let package = if let Some(package) = &before {
             package.clone()
         } else {
-            let spec = PackageSpec {
-                variant: self.settings.variant.to_owned(),
-                ignore_dependencies: self.ignored.clone(),
-                upgrade: Some(Upgrade {
-                    timeout: Some(self.settings.timeout),
-                    ..Upgrade::default()
-                }),
-                ..PackageSpec::default()
-            };
+            let mut spec = PackageSpec::default();
+            self.settings.variant.clone_into(&mut spec.variant);
+            spec.ignore_dependencies.clone_from(&self.ignored);
+            spec.upgrade = Some(Upgrade {
+                timeout: Some(self.settings.timeout),
+                ..Upgrade::default()
+            });
             let package = Package::new(self.settings.group, &tried.name, spec);
-            self.cluster.create(&package, false).await?
+            self.cluster.0.create(&package, false).await?
         };
         let mut goals = Goals::default();
-        goals.ready(&package, Some(tried.version()), before.as_ref());
+        goals.expect_ready(&package, Some(tried.version()), before.as_ref());
         self.follow(tried, &goals, out).await
     }
 
@@ -252,12 +251,12 @@ impl Life<'_> {
     }
 
     async fn removal(&self, tried: &Tried, out: &mut Out) -> Result<(), CliError> {
-        let Some(package) = self.cluster.package(&tried.name).await? else {
+        let Some(package) = self.cluster.get_package(&tried.name).await? else {
             return Ok(());
         };
-        self.cluster.delete(&package, false).await?;
+        self.cluster.delete_package(&package, None, false).await?;
         let mut goals = Goals::default();
-        goals.gone(&package);
+        goals.expect_gone(&package);
         self.follow(tried, &goals, out).await
     }
 

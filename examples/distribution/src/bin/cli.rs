@@ -17,7 +17,7 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
         .plugins(plugins::plugins())
         .applications(applications::registry()?);
     if let Some(stable) = repository::stable()? {
-        cli = cli.repository("stable", stable);
+        cli = cli.default_repository("stable", stable);
     }
     Ok(cli.main())
 }

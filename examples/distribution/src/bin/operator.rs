@@ -27,7 +27,7 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
         })
         .defaults(|flags| "acme".clone_into(&mut flags.backend));
     if let Some(stable) = repository::stable()? {
-        operator = operator.repository("stable", stable);
+        operator = operator.default_repository("stable", stable);
     }
     Ok(operator.main())
 }

@@ -22,6 +22,7 @@ super::super::kinds::kind! {
 /// Desired state of a package. Both parts have fields under `components`, so their JSON is merged, not flattened.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
+#[deprecated(note = "use `v1::PackageSpec`")]
 pub struct PackageSpec {
     /// What is installed.
     pub base: crate::PackageSpec,

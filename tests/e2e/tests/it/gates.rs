@@ -277,19 +277,18 @@ async fn an_operator_upgrade_creates_no_revision_where_relations_were_ignored()
         "1.0.0",
         &json!({ "requires": requires, "conflicts": ["db"], "dependsOn": ["absent"] }),
     )?;
-    let desired = kubepkg_api::Desired {
-        package: &kubepkg_api::PackageSpec::default(),
-        source: &serde_json::from_value(field(
+    let desired = kubepkg_api::v1::desired_digest(
+        &kubepkg_api::v1::PackageSpec::default(),
+        &serde_json::from_value(field(
             &stage,
             &stage.kind("packagesources"),
             "app",
             "/spec",
         )?)?,
-        retry: "",
-        passed_variant: "",
-        passed_values: &std::collections::BTreeMap::new(),
-    };
-    let digest = format!("kubepkg.dev/desired-digest={}", desired.digest()?);
+        "",
+        &kubepkg_api::shape::Shape::default(),
+    )?;
+    let digest = format!("kubepkg.dev/desired-digest={desired}");
     for (which, annotation) in [
         ("app-1", digest.as_str()),
         ("--all", "kubepkg.dev/relations-"),

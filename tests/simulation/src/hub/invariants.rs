@@ -7,7 +7,8 @@ use futures::{StreamExt, future, stream};
 use kube::ResourceExt;
 use kube::api::DynamicObject;
 use kube::runtime::watcher::Event;
-use kubepkg_api::{Package, Repository, keys};
+use kubepkg_api::keys;
+use kubepkg_api::v1::{Package, Repository};
 use kubepkg_sandbox::ApiServer;
 
 use super::network::CANARY;

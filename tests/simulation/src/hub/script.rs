@@ -5,7 +5,7 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::Secret;
 use kube::Api;
 use kube::api::DeleteParams;
-use kubepkg_api::{Cluster, Package, PackageSet};
+use kubepkg_api::v1::{Cluster, Package, PackageSet};
 use serde_json::json;
 use tokio::time::{sleep, timeout};
 

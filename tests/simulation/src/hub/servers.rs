@@ -14,7 +14,8 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 use kube::api::{ApiResource, DynamicObject, Patch, PatchParams, PostParams};
 use kube::runtime::watcher::{self, Event};
 use kube::{Api, ResourceExt};
-use kubepkg_api::{ApiGroup, Cluster, Kind, Package, PackageSet, crd};
+use kubepkg_api::v1::{Cluster, Package, PackageSet};
+use kubepkg_api::{ApiGroup, Kind, crd};
 use kubepkg_sandbox::{ApiOptions, ApiServer};
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};

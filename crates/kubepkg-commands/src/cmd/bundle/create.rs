@@ -65,11 +65,7 @@ pub(super) async fn run(
         .repositories
         .catalog_with(charts.remote().clone(), extensions, context)
         .await?;
-    for repository in catalog.repositories() {
-        charts
-            .remote()
-            .set_plain_http(repository.name(), repository.plain_http_registries());
-    }
+    catalog.allow_plain_http(charts.remote());
     let mut members = Vec::new();
     for package in
         kubepkg_client::resolve(&catalog, &arguments.packages, arguments.variant.as_deref())?

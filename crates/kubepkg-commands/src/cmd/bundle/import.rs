@@ -62,7 +62,7 @@ impl Input {
             .admission
             .clone()
             .with(AllowedRegistries::new(&self.allowed_registry));
-        let mut policy = ImportPolicy::new(self.trust.spec("")?, admission)
+        let mut policy = ImportPolicy::trusting(self.trust.spec("")?, admission)
             .allow_unpinned_images(self.allow_unpinned_images);
         if let Some(path) = &self.repository_file {
             policy = policy.with_repository_file(path).map_err(failed)?;

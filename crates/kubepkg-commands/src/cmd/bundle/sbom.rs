@@ -74,15 +74,15 @@ pub(super) async fn run(
 }
 
 async fn installed(context: &mut Context) -> Result<Vec<Member>, CliError> {
-    let (view, warnings) = context.cluster().await?.view().await?;
+    let (view, warnings) = context.cluster().await?.inventory().await?;
     context.warn(warnings);
     let mut members = Vec::new();
-    for (name, package) in &view.packages {
+    for (name, package) in view.packages() {
         let applied = package
             .status
             .as_ref()
             .filter(|status| !status.version.is_empty());
-        let Some((status, source)) = applied.zip(view.sources.get(name)) else {
+        let Some((status, source)) = applied.zip(view.sources().get(name)) else {
             context.out.warning(&format!(
                 "skipping package {name}: it is not installed or has no PackageSource"
             ));

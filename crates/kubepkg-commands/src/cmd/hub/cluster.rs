@@ -4,8 +4,9 @@ use std::path::PathBuf;
 
 use kube::ResourceExt;
 use kube::api::ListParams;
-use kubepkg_api::{Cluster, GoDuration};
-use kubepkg_client::hub::{MemberConfig, Registration, register, unregister};
+use kubepkg_api::GoDuration;
+use kubepkg_api::v1::Cluster;
+use kubepkg_client::hub::{MemberConfig, Registration, unregister};
 
 use crate::args::positive;
 use crate::context::Context;
@@ -83,7 +84,7 @@ impl Add {
         registration.create_service_account = self.create_service_account;
         context.connection.kubeconfig =
             hub_kubeconfig(std::env::args_os().map(|word| word.display().to_string()));
-        let member = Box::pin(register(&*context.cluster().await?, registration)).await?;
+        let member = Box::pin(registration.apply(&*context.cluster().await?)).await?;
         context.out.message(&format!("cluster {} added", self.name));
         if context.format.is_data() {
             context.write(&serde_json::json!(member))

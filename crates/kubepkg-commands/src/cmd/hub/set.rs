@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use kube::ResourceExt;
 use kube::api::ListParams;
-use kubepkg_api::extended::PackageSet;
+use kubepkg_api::v1::PackageSet;
 use kubepkg_api::{SetCluster, condition, keys};
 use kubepkg_client::hub::{self, ClusterPlan};
 use kubepkg_repo::Loader;

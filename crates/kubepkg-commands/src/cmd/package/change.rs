@@ -1,7 +1,7 @@
 //! The steps that commands which change packages share: read the cluster, show the plan, confirm, write and wait.
 
 use clap::Args;
-use kubepkg_api::Package;
+use kubepkg_api::v1::Package;
 use kubepkg_client::plan::Plan;
 use kubepkg_client::{Goals, Installer, PackageDiff, Previewer, Proposal, SourceFile};
 use serde_json::json;
@@ -129,13 +129,15 @@ impl ReviewArgs {
         if self.diff && context.format == Format::Name {
             return Err(CliError::other("--diff cannot be used with -o name"));
         }
-        let previewer = Previewer::new(installer, network.options()?).map_err(CliError::other)?;
-        context.warn(previewer.check_values(proposal).await?);
-        let diffs = if self.diff {
-            Some(previewer.diff(proposal).await?)
-        } else {
-            None
-        };
+        let mut diffs = None;
+        if self.diff || proposal.sets_values() {
+            let previewer =
+                Previewer::new(installer, network.options()?).map_err(CliError::other)?;
+            context.warn(previewer.check_values(proposal).await?);
+            if self.diff {
+                diffs = Some(previewer.diff(proposal).await?);
+            }
+        }
         show(
             proposal.plan(),
             &installer.changed_sources(),

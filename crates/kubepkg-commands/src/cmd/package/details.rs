@@ -3,7 +3,7 @@
 use clap::Args;
 use kubepkg_api::Variant;
 use kubepkg_client::plan::{Details, Origin, Request};
-use kubepkg_client::{Planner, View};
+use kubepkg_client::{Inventory, Planner};
 use kubepkg_source::Charts;
 use serde_json::json;
 
@@ -93,23 +93,19 @@ async fn find(
             .policy
             .repositories(remote, &cluster, extensions)
             .await?;
-        let (view, warnings) = cluster.view().await?;
+        let (view, warnings) = cluster.inventory().await?;
         context.warn([&warnings, loaded.warnings()].concat());
         (view, loaded.catalog().clone())
     } else {
         (
-            View::default(),
+            Inventory::default(),
             repositories
                 .catalog_with(remote, extensions, context)
                 .await?,
         )
     };
-    for repository in catalog.repositories() {
-        charts
-            .remote()
-            .set_plain_http(repository.name(), repository.plain_http_registries());
-    }
-    Ok(Planner::new(&view)
+    catalog.allow_plain_http(charts.remote());
+    Ok(Planner::of(&view)
         .catalog(&catalog)
         .variant(arguments.variant.as_deref())
         .details(&arguments.package)?)

@@ -2,7 +2,8 @@
 
 use clap::Args;
 use kube::ResourceExt as _;
-use kubepkg_api::{PackageName, PackageRevision};
+use kubepkg_api::PackageName;
+use kubepkg_api::v1::PackageRevision;
 
 use crate::args::Format;
 use crate::context::Context;
@@ -21,7 +22,7 @@ pub(crate) struct Arguments {
 pub(crate) async fn run(arguments: &Arguments, context: &mut Context) -> Result<Exit, CliError> {
     let cluster = context.cluster().await?;
     let package = arguments.package.as_str();
-    let (revisions, warnings) = cluster.history(package).await?;
+    let (revisions, warnings) = cluster.revision_history(package).await?;
     context.warn(warnings);
     match context.format {
         Format::Json | Format::Yaml => context.write(&list_value(revisions.iter())?)?,

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use kubepkg_client::plan::Request;
-use kubepkg_client::{Lock, Overrides, Planner, Proposal, SourceFile, View, read_sources};
+use kubepkg_client::{Inventory, Lock, Overrides, Planner, Proposal, SourceFile, read_sources};
 
 use super::change::{self, ChangeArgs, ReviewArgs};
 use crate::context::Context;
@@ -172,12 +172,13 @@ pub(super) async fn plan(
         let catalog = repositories
             .catalog_with(remote(network.options()?)?, extensions, context)
             .await?;
-        let mut view = View::default();
+        let mut view = Inventory::default();
         for file in &files {
-            view.sources.insert(file.name.to_string(), file.decode()?);
+            view.sources_mut()
+                .insert(file.name.to_string(), file.parse()?);
         }
         let names: Vec<_> = files.iter().map(|file| file.name.as_str()).collect();
-        let proposal = input.plan(Planner::new(&view).catalog(&catalog))?;
+        let proposal = input.plan(Planner::of(&view).catalog(&catalog))?;
         change::show(proposal.plan(), &names, None, context)?;
         proposal.plan().changes_anything()
     };

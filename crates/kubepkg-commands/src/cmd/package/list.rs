@@ -1,7 +1,7 @@
 //! `list`: the installed packages and how they are.
 
 use kube::api::ListParams;
-use kubepkg_api::extended::Package;
+use kubepkg_api::v1::Package;
 use kubepkg_api::{condition, keys};
 
 use crate::args::Format;
@@ -60,7 +60,7 @@ fn table<'a>(packages: impl Iterator<Item = (&'a String, &'a Package)>, wide: bo
             .unwrap_or_default();
         let reason = if package.metadata.deletion_timestamp.is_some() {
             "BeingRemoved"
-        } else if state == "True" && package.spec.settings.suspend {
+        } else if state == "True" && package.spec.suspend {
             keys::SUSPENDED
         } else if state == "True" && condition::is_true(&status.conditions, keys::DRIFTED) {
             keys::DRIFTED
@@ -102,6 +102,7 @@ mod tests {
     use crate::fixtures::view;
 
     #[test]
+    #[allow(deprecated, reason = "the fixture is a `View`")]
     fn ready_is_unknown_without_a_condition() {
         let condition = json!({
             "type": "Ready", "status": "False", "reason": "UpgradeFailed", "message": "revision 2 failed:\n timed out",

@@ -40,13 +40,13 @@ pub(super) async fn run(
     context: &mut Context,
 ) -> Result<Exit, CliError> {
     let lock = if arguments.packages.is_empty() {
-        let (view, warnings) = context.cluster().await?.view().await?;
+        let (view, warnings) = context.cluster().await?.inventory().await?;
         if let Some(unreadable) = warnings.into_iter().next() {
             return Err(CliError::other(format!(
                 "the lock file would be incomplete: {unreadable}"
             )));
         }
-        Lock::of_cluster(&view)?
+        Lock::of_running(&view)?
     } else {
         let catalog = arguments
             .repositories

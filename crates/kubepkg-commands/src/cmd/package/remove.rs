@@ -1,9 +1,10 @@
 //! `remove`: deletes Packages; the operator uninstalls what they installed.
 
 use clap::Args;
-use kubepkg_api::{Package, PackageName};
+use kubepkg_api::PackageName;
+use kubepkg_api::v1::Package;
 use kubepkg_client::RemoveOptions;
-use kubepkg_client::removal::{Removed, removal};
+use kubepkg_client::removal::Removed;
 use serde_json::{Value, json};
 
 use super::change::wait;
@@ -34,9 +35,9 @@ pub(crate) struct Arguments {
 
 pub(crate) async fn run(arguments: &Arguments, context: &mut Context) -> Result<Exit, CliError> {
     let cluster = context.cluster().await?;
-    let (view, warnings) = cluster.view().await?;
+    let (view, warnings) = cluster.inventory().await?;
     context.warn(warnings);
-    let removed = removal(&view, &arguments.packages, arguments.autoremove)?;
+    let removed = view.removal(&arguments.packages, arguments.autoremove)?;
     show(&removed, context)?;
 
     let dry_run = arguments.write.dry_run;
@@ -46,7 +47,7 @@ pub(crate) async fn run(arguments: &Arguments, context: &mut Context) -> Result<
     let mut options = RemoveOptions::default();
     options.dry_run = dry_run;
     options.no_hooks = arguments.no_hooks;
-    let goals = cluster.remove(&view, &removed, options).await?;
+    let goals = cluster.uninstall(&view, &removed, options).await?;
     if dry_run {
         context.out.message("dry run: nothing was removed");
         return Ok(Exit::Pending);

@@ -2,7 +2,8 @@
 //! reaches for in a hurry, and it is itself a revision that can be left again.
 
 use clap::Args;
-use kubepkg_api::{Package, PackageName};
+use kubepkg_api::PackageName;
+use kubepkg_api::v1::Package;
 use serde_json::json;
 
 use super::change::wait;

@@ -1,7 +1,8 @@
 //! `status` and `why`: trees of what a package needs, and of what needs it.
 
 use clap::Args;
-use kubepkg_api::{GoDuration, Package, PackageName};
+use kubepkg_api::v1::Package;
+use kubepkg_api::{GoDuration, PackageName};
 use kubepkg_client::{Goals, Node};
 use serde_json::json;
 
@@ -28,10 +29,10 @@ pub(super) async fn run(arguments: &Arguments, context: &mut Context) -> Result<
     let (cluster, name) = (context.cluster().await?, arguments.package.as_str());
     let mut outcome = Ok(());
     if arguments.wait
-        && let Some(package) = cluster.package(name).await?
+        && let Some(package) = cluster.get_package(name).await?
     {
         let mut goals = Goals::default();
-        goals.ready(&package, None, None);
+        goals.expect_ready(&package, None, None);
         outcome = wait(
             &cluster,
             &goals,
@@ -44,7 +45,7 @@ pub(super) async fn run(arguments: &Arguments, context: &mut Context) -> Result<
 }
 
 pub(super) async fn why(package: &PackageName, context: &mut Context) -> Result<Exit, CliError> {
-    let (view, warnings) = context.cluster().await?.view().await?;
+    let (view, warnings) = context.cluster().await?.inventory().await?;
     context.warn(warnings);
     let node = view
         .why(package.as_str())

@@ -1,7 +1,8 @@
 //! `suspend` and `resume`.
 
 use clap::Args;
-use kubepkg_api::{Package, PackageName};
+use kubepkg_api::PackageName;
+use kubepkg_api::v1::Package;
 use serde_json::json;
 
 use super::change::wait;

@@ -1,7 +1,7 @@
 //! `outdated` and `upgrade`.
 
 use clap::Args;
-use kubepkg_api::Package;
+use kubepkg_api::v1::Package;
 use kubepkg_client::plan::Request;
 use serde_json::json;
 

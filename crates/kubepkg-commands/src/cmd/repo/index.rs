@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use kubepkg_api::Kind;
-use kubepkg_api::extended::Repository;
+use kubepkg_api::v1::Repository;
 use kubepkg_repo::{
     Admission, Index, IndexBuilder, LoadError, Loader, PrivateKey, Signer, write_index,
 };
@@ -149,7 +149,7 @@ async fn start(
     }
     // Merging is how an expired index is renewed, so the expiry is not checked.
     match loader
-        .load(
+        .fetch(
             &Repository::new(&context.group, "published", spec),
             Timestamp::UNIX_EPOCH,
         )

@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use kube::api::{DeleteParams, ListParams, PostParams};
-use kubepkg_api::extended::Repository;
+use kubepkg_api::v1::Repository;
 use kubepkg_api::{GoDuration, Kind, PackageName, condition, keys};
 use kubepkg_repo::{Expiry, Loader, redact_url};
 use kubepkg_source::Remote;
@@ -79,7 +79,10 @@ pub(super) async fn add(
         Some(existing) if existing.spec.without_defaults() == spec.without_defaults() => {
             (existing, "unchanged")
         }
-        Some(existing) if arguments.force_update => (Repository { spec, ..existing }, "updated"),
+        Some(mut existing) if arguments.force_update => {
+            existing.spec = spec;
+            (existing, "updated")
+        }
         Some(_) => {
             return Err(CliError::with_hints(
                 format!("repository {name} already exists with different settings"),
@@ -95,7 +98,7 @@ pub(super) async fn add(
         extensions.admission.clone(),
     );
     let accepted = loader
-        .load(&repository, Timestamp::now())
+        .fetch(&repository, Timestamp::now())
         .await
         .map_err(|error| {
             let hint = error.hint().map(str::to_owned);
@@ -108,17 +111,11 @@ pub(super) async fn add(
             .map_err(failed("create", name))?;
     } else if arguments.force_update {
         // Read again, since the operator may have written the status meanwhile.
-        let current = api.get(name).await.map_err(failed("get", name))?;
-        api.replace(
-            name,
-            &PostParams::default(),
-            &Repository {
-                spec: repository.spec,
-                ..current
-            },
-        )
-        .await
-        .map_err(failed("update", name))?;
+        let mut current = api.get(name).await.map_err(failed("get", name))?;
+        current.spec = repository.spec;
+        api.replace(name, &PostParams::default(), &current)
+            .await
+            .map_err(failed("update", name))?;
     }
     Ok(context
         .out
@@ -166,7 +163,7 @@ pub(super) async fn list(context: &mut Context) -> Result<(), CliError> {
             }
             None => Cell::new("Unknown", Label::Care),
         };
-        if let Some(expiry) = Expiry::of(&status, Timestamp::now()) {
+        if let Some(expiry) = Expiry::of_status(&status, Timestamp::now()) {
             context.out.warning(&format!("repository {name}: {expiry}"));
         }
         let spec = &repository.spec;

@@ -1,25 +1,74 @@
 //! What a plan is made from: the Packages and PackageSources of a cluster and the group versions it serves, as
 //! plain data.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use kubepkg_api::conflict::Party;
-use kubepkg_api::{
-    Capability, DEFAULT_VARIANT, Package, PackageSource, Requirement, Variant, keys,
-};
+use kubepkg_api::v1::{Package, PackageRevision, PackageSource};
+use kubepkg_api::{Capability, DEFAULT_VARIANT, Requirement, Variant, keys};
 
-/// A cluster as a plan sees it.
+/// What a cluster requests, is offered and runs. The default is an empty cluster.
 #[derive(Clone, Debug, Default)]
-pub struct View {
-    /// Packages by name; those that are being deleted included.
-    pub packages: BTreeMap<String, Package>,
-    /// PackageSources by name.
-    pub sources: BTreeMap<String, PackageSource>,
-    /// Served group versions, as `<group>/<version>`.
-    pub served: BTreeSet<String>,
+pub struct Inventory {
+    pub(crate) packages: BTreeMap<String, Package>,
+    pub(crate) sources: BTreeMap<String, PackageSource>,
+    pub(crate) revisions: BTreeMap<String, PackageRevision>,
+    pub(crate) served: BTreeSet<String>,
 }
 
-impl View {
+/// What a [`Planner`](crate::Planner) can borrow.
+pub(crate) trait AsInventory: std::fmt::Debug + Sync + std::panic::RefUnwindSafe {
+    fn inventory(&self) -> Cow<'_, Inventory>;
+}
+
+impl AsInventory for Inventory {
+    fn inventory(&self) -> Cow<'_, Inventory> {
+        Cow::Borrowed(self)
+    }
+}
+
+impl Inventory {
+    /// Packages by name, including those that are being deleted.
+    pub fn packages(&self) -> &BTreeMap<String, Package> {
+        &self.packages
+    }
+
+    /// Changes [`Self::packages`].
+    pub fn packages_mut(&mut self) -> &mut BTreeMap<String, Package> {
+        &mut self.packages
+    }
+
+    /// PackageSources by name.
+    pub fn sources(&self) -> &BTreeMap<String, PackageSource> {
+        &self.sources
+    }
+
+    /// Changes [`Self::sources`].
+    pub fn sources_mut(&mut self) -> &mut BTreeMap<String, PackageSource> {
+        &mut self.sources
+    }
+
+    /// PackageRevisions by name.
+    pub fn revisions(&self) -> &BTreeMap<String, PackageRevision> {
+        &self.revisions
+    }
+
+    /// Changes [`Self::revisions`].
+    pub fn revisions_mut(&mut self) -> &mut BTreeMap<String, PackageRevision> {
+        &mut self.revisions
+    }
+
+    /// Served group versions, as `<group>/<version>`.
+    pub fn served(&self) -> &BTreeSet<String> {
+        &self.served
+    }
+
+    /// Changes [`Self::served`].
+    pub fn served_mut(&mut self) -> &mut BTreeSet<String> {
+        &mut self.served
+    }
+
     /// Whether a Package of this name exists and stays.
     pub fn is_installed(&self, name: &str) -> bool {
         self.packages.get(name).is_some_and(stays)
@@ -117,10 +166,7 @@ impl View {
 
     /// Whether the API server itself provides the capability.
     pub fn serves(&self, capability: &str) -> bool {
-        match Capability::new(capability) {
-            Ok(Capability::Api(group_version)) => self.served.contains(&group_version.to_string()),
-            Ok(Capability::Plain(_)) | Err(_) => false,
-        }
+        serves(&self.served, capability)
     }
 }
 
@@ -156,6 +202,13 @@ pub(crate) fn repository_of(source: &PackageSource) -> Option<&str> {
         .map(String::as_str)
 }
 
+pub(crate) fn serves(served: &BTreeSet<String>, capability: &str) -> bool {
+    match Capability::new(capability) {
+        Ok(Capability::Api(group_version)) => served.contains(&group_version.to_string()),
+        Ok(Capability::Plain(_)) | Err(_) => false,
+    }
+}
+
 #[cfg(test)]
 pub(crate) mod tests {
     use serde_json::{Value, json};
@@ -163,8 +216,8 @@ pub(crate) mod tests {
     use super::*;
 
     /// A view of `(name, package spec, package status)` and `(name, source spec)`.
-    pub(crate) fn view(packages: &[(&str, Value, Value)], sources: &[(&str, Value)]) -> View {
-        let mut view = View::default();
+    pub(crate) fn view(packages: &[(&str, Value, Value)], sources: &[(&str, Value)]) -> Inventory {
+        let mut view = Inventory::default();
         for (name, spec, status) in packages {
             let object = json!({ "metadata": { "name": name }, "spec": spec, "status": status });
             view.packages
@@ -225,7 +278,7 @@ pub(crate) mod tests {
 
     #[test]
     fn served_apis_are_capabilities() {
-        let mut view = View::default();
+        let mut view = Inventory::default();
         view.served.insert("cert-manager.io/v1".into());
         assert!(view.serves("api:cert-manager.io/v1"));
         assert!(!view.serves("api:cert-manager.io/v2"));

@@ -1,5 +1,6 @@
 //! A PackageSet, compared with the objects of a member.
 
+use std::borrow::Borrow;
 use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
@@ -8,8 +9,8 @@ use kube::core::{Selector, SelectorExt};
 use serde_json::{Value, json};
 
 use super::object::{Key, MemberObject, ObjectKind, Objects};
-use crate::extended::PackageSet;
-use crate::{Cluster, Digest};
+use crate::Digest;
+use crate::v1::{Cluster, PackageSet};
 
 /// The name of a set is the value of a label.
 const MAX_NAME: usize = 63;
@@ -186,6 +187,15 @@ impl Set {
         cluster: &Cluster,
         objects: &'a Objects,
     ) -> Vec<(&'a Key, Step<'a>)> {
+        self.steps_among(sets, cluster, objects)
+    }
+
+    pub(crate) fn steps_among<'a>(
+        &'a self,
+        sets: &'a BTreeMap<String, impl Borrow<Set>>,
+        cluster: &Cluster,
+        objects: &'a Objects,
+    ) -> Vec<(&'a Key, Step<'a>)> {
         if self.problem().is_some() {
             return Vec::new();
         }
@@ -193,6 +203,7 @@ impl Set {
         let wants = |set: &Set, key| set.wanted.contains_key(key) && set.selects(cluster);
         let keeps = |owner: &str, key| {
             sets.get(owner)
+                .map(Borrow::<Set>::borrow)
                 .is_some_and(|set| set.problem().is_some() || wants(set, key))
         };
         let wanted = self
@@ -246,7 +257,7 @@ impl Set {
 }
 
 /// Of several sets that want one object, the oldest gets it. A set that is only planned is the youngest.
-fn oldest(sets: &Sets, wants: impl Fn(&Set) -> bool) -> Option<&str> {
+fn oldest(sets: &BTreeMap<String, impl Borrow<Set>>, wants: impl Fn(&Set) -> bool) -> Option<&str> {
     let age = |set: &&Set| {
         (
             set.object.creation_timestamp().is_none(),
@@ -254,6 +265,7 @@ fn oldest(sets: &Sets, wants: impl Fn(&Set) -> bool) -> Option<&str> {
         )
     };
     sets.values()
+        .map(Borrow::<Set>::borrow)
         .filter(|set| wants(set))
         .min_by_key(age)
         .map(Set::name)

@@ -23,14 +23,20 @@ pub(crate) struct Assembler<'a> {
     chart: &'a format::Chart,
     used_excludes: BTreeSet<usize>,
     used_patches: BTreeSet<usize>,
+    /// Where objects without a namespace are installed.
+    namespace: Option<&'a str>,
+    /// Where each wrapped object is defined, by API group, kind, namespace and name.
+    definitions: BTreeMap<[String; 4], Vec<String>>,
     /// The upstream file and line of each wrapped object, by [`Object::id`].
     pub origins: BTreeMap<String, String>,
 }
 
 impl<'a> Assembler<'a> {
-    pub(crate) fn new(chart: &'a format::Chart) -> Self {
+    pub(crate) fn new(chart: &'a format::Chart, namespace: Option<&'a str>) -> Self {
         Self {
             chart,
+            namespace,
+            definitions: BTreeMap::new(),
             used_excludes: BTreeSet::new(),
             used_patches: BTreeSet::new(),
             origins: BTreeMap::new(),
@@ -102,6 +108,37 @@ impl<'a> Assembler<'a> {
             })
     }
 
+    /// A message for each object that the wrapped manifests define more than once.
+    pub(crate) fn duplicates(&self) -> impl Iterator<Item = String> {
+        let repeated = self
+            .definitions
+            .iter()
+            .filter(|([.., name], places)| places.len() > 1 && !name.is_empty());
+        repeated.map(|([_, kind, _, name], places)| {
+            format!(
+                "duplicate {kind} {name} in {}; only one can be installed",
+                places.join(" and ")
+            )
+        })
+    }
+
+    fn record(&mut self, source: &str, object: &Object) {
+        self.origins.insert(object.id(), object.origin.clone());
+        let text = |pointer| object.value.pointer(pointer).and_then(Value::as_str);
+        let group = text("/apiVersion").and_then(|api| Some(api.split_once('/')?.0));
+        let identity = [
+            group,
+            text("/kind"),
+            text("/metadata/namespace").or(self.namespace),
+            text("/metadata/name"),
+        ];
+        let identity = identity.map(|part| part.unwrap_or_default().to_owned());
+        self.definitions
+            .entry(identity)
+            .or_default()
+            .push(format!("{} (source {source})", object.origin));
+    }
+
     fn wrap(
         &mut self,
         name: &str,
@@ -117,11 +154,9 @@ impl<'a> Assembler<'a> {
                     .map_err(|error| format!("source {source}: {error}"))?;
                 found |= !objects.is_empty();
                 let objects = self.edit(objects)?;
-                self.origins.extend(
-                    objects
-                        .iter()
-                        .map(|object| (object.id(), object.origin.clone())),
-                );
+                for object in &objects {
+                    self.record(source, object);
+                }
                 let (crds, others): (Vec<_>, _) = objects
                     .into_iter()
                     .partition(|object| self.chart.crds_dir && object.is_crd());

@@ -1,5 +1,7 @@
 //! Building a recipe: for each chart its sources, values, overlay and steps, then the PackageSource.
 
+use std::collections::BTreeSet;
+
 use kubepkg_api::v1::PackageSource;
 use kubepkg_api::{Kind as _, Requirement};
 use kubepkg_source::tree::Tree;
@@ -10,9 +12,11 @@ use crate::disk;
 use crate::error::{BuildError, Cause, Diagnostic};
 use crate::image::Image;
 use crate::package::{BuiltChart, BuiltPackage};
+use crate::plugin::NoMatch;
 use crate::pointer::child;
 use crate::recipe::{Recipe, format};
 use crate::sources::Sources;
+use crate::stages::{self, Stage};
 
 impl Builder {
     /// Fetches the sources, builds the charts and checks upstream signatures. Publishes nothing.
@@ -44,39 +48,60 @@ impl Builder {
         let mut unmatched = Vec::new();
         for (name, chart) in &recipe.spec.charts {
             let at = |field: &str| recipe.at(&format!("/spec/charts/{name}{field}"));
-            let inputs: Vec<_> = chart
-                .from
-                .iter()
-                .filter_map(|from| Some((from.as_str(), &sources.get(from.as_str())?.files)))
-                .collect();
-            let mut assembler = Assembler::new(chart);
-            let mut files = assembler
-                .assemble(name, recipe.version(), &inputs)
-                .map_err(|error| at("").error(error))?;
+            let overlay =
+                read_overlay(recipe, chart).map_err(|error| at("/overlay").error(error))?;
+            let mut assembler =
+                Assembler::new(chart, recipe.namespace(|component| component.path == *name));
+            let mut matched_steps = BTreeSet::new();
+            for Stage { suffix, inputs } in
+                stages::of(chart, &sources).map_err(|error| at("/from").error(error))?
+            {
+                let full_name = format!("{name}{suffix}");
+                let mut files = assembler
+                    .assemble(&full_name, recipe.version(), &inputs)
+                    .map_err(|error| at("").error(error))?;
+                if suffix.is_empty() {
+                    files
+                        .graft("", &overlay)
+                        .map_err(|error| at("/overlay").error(error))?;
+                } else if recipe.spec.charts.contains_key(&full_name) {
+                    return Err(at("").error(format!(
+                        "an ordered group needs the chart name {full_name}; rename that chart"
+                    )));
+                } else {
+                    stages::add_components(&mut built.source.spec, name, &suffix)
+                        .map_err(|error| at("").error(error))?;
+                }
+                for (index, step) in chart.steps.iter().enumerate() {
+                    let may_miss = !suffix.is_empty() || matched_steps.contains(&index);
+                    match self.run_step(recipe, name, step, &mut files).await {
+                        Ok(()) => drop(matched_steps.insert(index)),
+                        Err(error) if may_miss && error.is::<NoMatch>() => {}
+                        Err(error) => return Err(at(&format!("/steps/{index}")).error(error)),
+                    }
+                }
+                built.charts.push(
+                    finish(recipe, &full_name, files, &assembler)
+                        .map_err(|error| at("").error(error))?,
+                );
+            }
             unmatched.extend(
                 assembler
                     .unmatched()
                     .map(|(field, message)| at(&format!("/{field}")).diagnostic(message)),
             );
-            let overlay =
-                read_overlay(recipe, chart).map_err(|error| at("/overlay").error(error))?;
-            files
-                .graft("", &overlay)
-                .map_err(|error| at("/overlay").error(error))?;
             if let Some(reason) = values_unused(chart, &overlay, !assembler.origins.is_empty()) {
                 built
                     .warnings
                     .push(at("/values").diagnostic(format!("has no effect: {reason}")));
             }
-            for (index, step) in chart.steps.iter().enumerate() {
-                self.run_step(recipe, name, step, &mut files)
-                    .await
-                    .map_err(|error| at(&format!("/steps/{index}")).error(error))?;
-            }
-            built
-                .charts
-                .push(finish(recipe, name, files, assembler).map_err(|error| at("").error(error))?);
+            built.warnings.extend(
+                assembler
+                    .duplicates()
+                    .map(|message| at("").diagnostic(message)),
+            );
         }
+        built.charts.sort_by(|a, b| a.name().cmp(b.name()));
         Ok((built, unmatched))
     }
 
@@ -193,7 +218,7 @@ fn finish(
     recipe: &Recipe,
     name: &str,
     mut content: Tree,
-    assembler: Assembler<'_>,
+    assembler: &Assembler<'_>,
 ) -> Result<BuiltChart, Cause> {
     assemble::rename(&mut content, name, &recipe.chart_version())?;
     let chart = assemble::load(&content)?;
@@ -210,6 +235,6 @@ fn finish(
     Ok(BuiltChart {
         chart,
         files,
-        origins: assembler.origins,
+        origins: assembler.origins.clone(),
     })
 }

@@ -129,18 +129,13 @@ impl Builder {
         used: &PluginUse,
         is_user: impl Fn(&Component) -> bool,
     ) -> Result<PluginCall, Cause> {
-        let install = recipe
-            .components()
-            .filter(|component| is_user(component))
-            .find_map(|component| component.install.as_ref());
         Ok(PluginCall {
             options: used.with.clone().into(),
             package: recipe.name().to_owned(),
             version: recipe.spec.version.clone(),
             recipe_dir: std::path::absolute(&recipe.dir)?,
-            namespace: install
-                .map(|install| install.namespace.clone())
-                .filter(|name| !name.is_empty()),
+            namespace: recipe.namespace(is_user).map(str::to_owned),
+            format: recipe.spec.format.unwrap_or(1),
             timeout: self.timeout,
             source_options: self.options.clone(),
         })

@@ -288,6 +288,7 @@ metadata:
 spec:
   version: {version}
   build: 1   # increase whenever the recipe changes within this version
+  format: 2
   sources:{sources}
   charts:
     {name}:

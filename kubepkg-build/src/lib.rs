@@ -21,6 +21,7 @@ mod process;
 mod publish;
 mod recipe;
 mod sources;
+mod stages;
 mod update;
 mod validate;
 mod verify;

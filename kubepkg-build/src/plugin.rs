@@ -15,6 +15,11 @@ use crate::disk;
 /// Any error of a plugin. It fails the build.
 pub type PluginError = Box<dyn std::error::Error + Send + Sync>;
 
+/// A step found nothing to change. Of a chart that is built in stages, one stage must match.
+#[derive(Debug, thiserror::Error)]
+#[error("no {0} matched")]
+pub(crate) struct NoMatch(pub &'static str);
+
 /// Fetches a source `{plugin: NAME, with: {...}}`. The same options must always give the same files.
 #[async_trait]
 pub trait SourcePlugin: Send + Sync {
@@ -46,6 +51,7 @@ pub struct PluginCall {
     pub(crate) version: String,
     pub(crate) recipe_dir: PathBuf,
     pub(crate) namespace: Option<String>,
+    pub(crate) format: u32,
     pub(crate) timeout: Duration,
     pub(crate) source_options: SourceOptions,
 }
@@ -81,6 +87,11 @@ impl PluginCall {
     /// The version of the package, as the recipe writes it.
     pub fn version(&self) -> &str {
         &self.version
+    }
+
+    /// The recipe's `spec.format`. A plugin's output for a format never changes.
+    pub fn format(&self) -> u32 {
+        self.format
     }
 
     /// The absolute path of the recipe directory.
@@ -123,6 +134,8 @@ impl PluginCall {
 #[derive(Clone, Debug)]
 pub struct SourceOutput {
     pub(crate) files: Tree,
+    /// Named manifests that must be ready, one after another, before `files` is applied.
+    pub(crate) stages: Vec<(String, Tree)>,
     pub(crate) requires: Vec<Capability>,
     pub(crate) warnings: Vec<String>,
 }
@@ -132,6 +145,7 @@ impl SourceOutput {
     pub fn new(files: Tree) -> Self {
         Self {
             files,
+            stages: Vec::new(),
             requires: Vec::new(),
             warnings: Vec::new(),
         }

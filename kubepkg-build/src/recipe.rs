@@ -149,6 +149,13 @@ impl Recipe {
             .flat_map(|variant| &variant.components)
     }
 
+    /// The install namespace of the first installed component for which `is_user` is true.
+    pub(crate) fn namespace(&self, is_user: impl Fn(&Component) -> bool) -> Option<&str> {
+        let mut users = self.components().filter(|component| is_user(component));
+        let install = users.find_map(|component| component.install.as_ref())?;
+        Some(install.namespace.as_str()).filter(|name| !name.is_empty())
+    }
+
     /// Whether the chart of a component is made from a source.
     pub(crate) fn uses(&self, component: &Component, source: &str) -> bool {
         self.spec

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use kubepkg_oam::{ClusterProfile, Compiler, Options, Parameters, Registry, Source};
+use kubepkg_oam::{ClusterProfile, Compiler, Format, Options, Parameters, Registry, Source};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
@@ -167,6 +167,8 @@ fn run(directory: &Path) -> Result<BTreeSet<&'static str>> {
         parameters.add_values(&read("values.yaml")?)?;
     }
     let mut options = Options::default();
+    // Later formats correct launcher's output on purpose.
+    options.format = Format::V1;
     options.profile = ClusterProfile::parse(&read("cluster.yaml")?)?;
     let source = Source::new("app.yaml", application.to_string());
     let build = Compiler::new(Registry::default(), options)?

@@ -4,6 +4,7 @@ use crate::compile::{self, Session};
 use crate::definition::Position;
 use crate::document::{Application, Component, Parameters};
 use crate::error::{Error, Result};
+use crate::format::Format;
 use crate::options::Options;
 use crate::output::Build;
 use crate::peers::Endpoint;
@@ -27,9 +28,11 @@ impl Compiler {
         let (catalog, mut errors) = (registry.catalog(), Error::default());
         errors.collect(catalog.check_targets());
         errors.collect(options.validate());
-        let warnings = errors
+        let mut warnings = errors
             .collect(compile::evaluate_profile(catalog, &mut options))
             .unwrap_or_default();
+        let entries = compile::check_policy_entries(catalog, &options.policy, &mut warnings);
+        errors.collect(options.format.refuses(entries, &mut warnings));
         options.naming = options.naming.or_else(|| catalog.naming.clone());
         errors.or(Self {
             registry,
@@ -58,6 +61,19 @@ impl Compiler {
         parameters: Option<&Parameters>,
     ) -> Result<Build> {
         let (source, mut value) = source.document()?;
+        let mut session = self.session();
+        if source.format() == Format::V1
+            && let Ok((_, typed)) = source.clone().with_format(Format::V2).document()
+            && typed != value
+        {
+            let problem = format!(
+                "{}: an unquoted key is read as a number or boolean",
+                source.name()
+            );
+            source
+                .format()
+                .corrects(&problem, &mut session.state.warnings);
+        }
         let locate = |error| source.locate(error);
         if let Some(parameters) = parameters {
             parameters.apply(&mut value).map_err(locate)?;
@@ -84,13 +100,7 @@ impl Compiler {
         if application.kind.is_empty() || application.name.is_empty() {
             return Err(errors);
         }
-        compile::run(
-            Session {
-                errors,
-                ..self.session()
-            },
-            application,
-        )
+        compile::run(Session { errors, ..session }, application)
     }
 
     /// Replaces each document that a raw rule claims by the applications that the rule returns, each

@@ -119,6 +119,14 @@ impl<'a> Context<'a> {
             .push(format!("{}: {message}", self.site.description));
     }
 
+    /// Whether the format corrects `problem`. If not, it becomes a warning.
+    pub(crate) fn corrects(&mut self, problem: &str) -> bool {
+        let problem = format!("{}: {problem}", self.site.description);
+        self.options
+            .format
+            .corrects(&problem, &mut self.state.warnings)
+    }
+
     /// In a component handler, declares where the component accepts connections.
     pub fn declare_endpoint(&mut self, endpoint: Endpoint) {
         self.unit.endpoints.push(endpoint);

@@ -70,6 +70,10 @@ pub(crate) fn rows() -> impl Iterator<Item = Row> {
 
 /// The scope of a `Kind.group` that Kubernetes itself serves.
 pub(crate) fn kubernetes_scope(kind: &str) -> Option<Scope> {
+    kubernetes_kinds().get(kind).copied()
+}
+
+pub(crate) fn kubernetes_kinds() -> &'static BTreeMap<String, Scope> {
     static SCOPES: LazyLock<BTreeMap<String, Scope>> = LazyLock::new(|| {
         let mut scopes = BTreeMap::new();
         for (_, group) in kubepkg_patch::builtin::discovery().select("api|apis.items.*") {
@@ -85,7 +89,7 @@ pub(crate) fn kubernetes_scope(kind: &str) -> Option<Scope> {
         }
         scopes
     });
-    SCOPES.get(kind).copied()
+    &SCOPES
 }
 
 /// The `Kind.group` and scope that an object defines, if it is a CRD.

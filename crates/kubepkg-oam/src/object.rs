@@ -71,6 +71,30 @@ pub(crate) fn running_template_path(object: &Value) -> Option<&'static str> {
     template_path(object).filter(|_| object["kind"] != "PodTemplate")
 }
 
+/// The labels by which an operator marks the pods that it runs for this object.
+pub(crate) fn operator_pod_labels(object: &Value) -> Option<Value> {
+    let key = match kind_of(object).as_str() {
+        "Cluster.postgresql.cnpg.io" => "cnpg.io/cluster",
+        "Pooler.postgresql.cnpg.io" => "cnpg.io/poolerName",
+        "Alertmanager.monitoring.coreos.com" => "alertmanager",
+        "Prometheus.monitoring.coreos.com" => "prometheus",
+        "ThanosRuler.monitoring.coreos.com" => "thanos-ruler",
+        _ => return None,
+    };
+    Some(serde_json::json!({key: object.at("metadata.name")}))
+}
+
+pub(crate) fn is_helm_release(object: &Value) -> bool {
+    kind_of(object) == "HelmRelease.helm.toolkit.fluxcd.io"
+}
+
+pub(crate) fn is_volume(object: &Value) -> bool {
+    matches!(
+        kind_of(object).as_str(),
+        "PersistentVolume" | "PersistentVolumeClaim"
+    )
+}
+
 pub(crate) fn is_list(object: &Value) -> bool {
     object["items"].is_array()
         || object.text("kind").ends_with("List") && object.get("items").is_some_and(Value::is_null)

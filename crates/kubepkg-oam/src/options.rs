@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use crate::document::{CapabilityDefinition, ClusterProfile, EnvironmentPolicy};
 use crate::error::{Error, Result};
+use crate::format::Format;
 use crate::naming::Naming;
 use crate::peers::Peer;
 use crate::remote::{ChartRenderer, ManifestFetcher};
@@ -15,6 +16,8 @@ use crate::syntax::{self, Syntax};
 #[derive(Clone, Default)]
 #[non_exhaustive]
 pub struct Options {
+    /// The version of the output. Read the documents with the same one: [`crate::Source::with_format`].
+    pub format: Format,
     /// How the cluster provides capabilities.
     pub profile: ClusterProfile,
     /// Limits, defaults and permissions.

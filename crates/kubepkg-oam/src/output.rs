@@ -14,6 +14,8 @@ use crate::object::{describe, kind_of};
 use crate::peers::Endpoint;
 
 pub(crate) const FLUX_FORCE: &str = "kustomize.toolkit.fluxcd.io/force";
+/// Identifies the warning that a volume may be recreated, which holds only for Flux.
+pub(crate) const FORCED_BY_INTENT: &str = "is covered by the force-replace delivery intent";
 
 /// What a unit asks of the tool that applies it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -23,16 +25,6 @@ pub struct DeliveryIntent {
     pub prune_protection: bool,
     /// Delete and recreate an object when an immutable field changes.
     pub force_replace: bool,
-}
-
-/// A tool that applies manifests.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[non_exhaustive]
-pub enum Delivery {
-    /// A Flux Kustomization, which supports both intents.
-    Flux,
-    /// A Helm release or a kubepkg package, which supports prune protection.
-    Helm,
 }
 
 /// The objects of one component, one trait or one synthesized NetworkPolicy.
@@ -55,6 +47,8 @@ pub struct Unit {
     pub layout_name: Option<String>,
     pub(crate) origin: Arc<Origin>,
     pub(crate) is_component: bool,
+    /// Whether the objects were written elsewhere.
+    pub(crate) is_carried: bool,
     /// The lowered component that the objects were generated for.
     pub(crate) entry: String,
     /// Annotations that came from the profile, and may use reserved keys.
@@ -150,15 +144,21 @@ impl Build {
     /// # Errors
     /// An object has text that Kubernetes' YAML cannot carry, such as certain control characters.
     pub fn to_yaml(&self) -> Result<String> {
-        let encode = |object| {
-            kubepkg_yaml::to_yaml(object)
-                .map_err(|error| Error::new(format!("{}: {error}", describe(object))))
-        };
-        Ok(self
-            .objects()
-            .map(encode)
-            .collect::<Result<Vec<_>>>()?
-            .join("---\n"))
+        to_yaml(self.objects())
+    }
+
+    /// The name and YAML stream of each ordered group that has objects. The first has the generated sources too.
+    ///
+    /// # Errors
+    /// As [`Self::to_yaml`].
+    pub fn groups_to_yaml(&self) -> Result<Vec<(&str, String)>> {
+        let (mut sources, mut streams) = (self.bundle.units.iter(), Vec::new());
+        for group in &self.groups {
+            let units = sources.by_ref().chain(&group.units);
+            let stream = to_yaml(units.flat_map(|unit| &unit.objects))?;
+            streams.extend((!stream.is_empty()).then_some((group.name.as_str(), stream)));
+        }
+        Ok(streams)
     }
 
     /// The `group/version` of each API that neither Kubernetes nor the build's own CRDs provide.
@@ -171,40 +171,15 @@ impl Build {
             .map(|object| object.text("apiVersion").to_owned())
             .collect()
     }
+}
 
-    /// Writes the delivery intents as the annotations that `delivery` reads, and warns about those it lacks.
-    pub fn annotate_for(&mut self, delivery: Delivery) {
-        let (keep, force) = match delivery {
-            Delivery::Flux => (
-                ("kustomize.toolkit.fluxcd.io/prune", "disabled"),
-                Some((FLUX_FORCE, "enabled")),
-            ),
-            Delivery::Helm => (("helm.sh/resource-policy", "keep"), None),
-        };
-        let mut warnings = Vec::new();
-        for unit in self.units_mut() {
-            let DeliveryIntent {
-                prune_protection,
-                force_replace,
-            } = unit.intent;
-            for (key, value) in [
-                prune_protection.then_some(keep),
-                force.filter(|_| force_replace),
-            ]
-            .into_iter()
-            .flatten()
-            {
-                unit.objects
-                    .iter_mut()
-                    .for_each(|object| object.insert("metadata.annotations", key, value));
-            }
-            if force_replace && force.is_none() && unit.is_component {
-                warnings.push(format!(
-                    "{}: force-replace has no effect in a Helm release",
-                    unit.producer()
-                ));
-            }
-        }
-        self.warnings.extend(warnings);
-    }
+pub(crate) fn to_yaml<'a>(objects: impl Iterator<Item = &'a Value>) -> Result<String> {
+    let encode = |object| {
+        kubepkg_yaml::to_yaml(object)
+            .map_err(|error| Error::new(format!("{}: {error}", describe(object))))
+    };
+    Ok(objects
+        .map(encode)
+        .collect::<Result<Vec<_>>>()?
+        .join("---\n"))
 }

@@ -21,6 +21,10 @@ pub struct ChartRequest<'a> {
     pub namespace: &'a str,
     /// The values, including the secret ones.
     pub values: &'a Value,
+    /// The Kubernetes version that the chart sees, instead of the renderer's default.
+    pub kube_version: Option<&'a str>,
+    /// APIs that the chart sees besides those of Kubernetes.
+    pub api_versions: &'a [&'a str],
 }
 
 /// Downloads and renders Helm charts.

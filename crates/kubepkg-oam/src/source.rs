@@ -8,7 +8,9 @@ use kubepkg_yaml::{Limits, Spanned, YamlError};
 use serde_json::Value;
 
 use crate::error::{Error, ErrorKind, Result};
+use crate::format::Format;
 use crate::json::pointer;
+use crate::keys;
 
 const LIMITS: Limits = Limits {
     input: Source::MAX_BYTES,
@@ -20,7 +22,7 @@ const LIMITS: Limits = Limits {
 
 /// YAML text and the file name that messages use for it. Cloning is cheap.
 #[derive(Clone)]
-pub struct Source(Arc<Text>);
+pub struct Source(Arc<Text>, Format);
 
 struct Text {
     name: String,
@@ -46,12 +48,26 @@ impl Source {
     }
 
     fn starting_at(name: String, bytes: Vec<u8>, first_line: usize) -> Self {
-        Self(Arc::new(Text {
-            name,
-            bytes,
-            first_line,
-            spans: OnceLock::new(),
-        }))
+        Self(
+            Arc::new(Text {
+                name,
+                bytes,
+                first_line,
+                spans: OnceLock::new(),
+            }),
+            Format::default(),
+        )
+    }
+
+    /// Reads the text as `format` does. In format 1, keys such as `on` are converted as by kubectl,
+    /// and a `Package` document's parameters have no escape.
+    #[must_use]
+    pub fn with_format(self, format: Format) -> Self {
+        Self(self.0, format)
+    }
+
+    pub(crate) fn format(&self) -> Format {
+        self.1
     }
 
     /// The file name.
@@ -88,8 +104,13 @@ impl Source {
                 output: LIMITS.output / text.len().max(1) * part.text.len(),
                 ..LIMITS
             };
-            let part = Self::starting_at(self.name().to_owned(), part.text.into_owned(), part.line);
-            match kubepkg_yaml::load_strict_with(part.bytes(), &limits) {
+            let part = Self::starting_at(self.name().to_owned(), part.text.into_owned(), part.line)
+                .with_format(self.format());
+            let loaded = match self.format() {
+                Format::V1 => kubepkg_yaml::load_strict_with(part.bytes(), &limits),
+                Format::V2 => keys::load(part.bytes(), &limits),
+            };
+            match loaded {
                 Ok(Value::Null) => {}
                 Ok(value) => documents.push((part, value)),
                 Err(error) => errors.merge(part.yaml(&error)),

@@ -1,5 +1,7 @@
 //! The component that a trait is applied to.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
 use crate::document::Component;
@@ -39,6 +41,8 @@ pub struct Target<'a> {
     pub(crate) is_edited: bool,
     pub(crate) intent: DeliveryIntent,
     pub(crate) emitted: Vec<Unit>,
+    /// The roles given to [`Self::emit_as`] so far.
+    pub(crate) roles: BTreeSet<&'static str>,
     pub(crate) routes: Vec<Route>,
 }
 
@@ -105,6 +109,17 @@ impl<'a> Target<'a> {
             objects,
             ..Unit::default()
         });
+    }
+
+    /// Adds the unit `COMPONENT-ROLE`. Further units of a role also get their first object's name.
+    pub(crate) fn emit_as(&mut self, role: &'static str, objects: Vec<Value>) {
+        let mut name = format!("{}-{role}", self.component.name);
+        if !self.roles.insert(role)
+            && let Some(object) = objects.first()
+        {
+            name.extend(["-", object.text("metadata.name")]);
+        }
+        self.emit(name, objects);
     }
 
     /// Where a `ConfigMap` or `Secret` belongs: with the component's Flux object if that reads it by name.

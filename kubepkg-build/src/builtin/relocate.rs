@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use crate::contents::Contents;
 use crate::image::{self, Image};
-use crate::plugin::{PluginCall, PluginError, StepPlugin};
+use crate::plugin::{NoMatch, PluginCall, PluginError, StepPlugin};
 use crate::{assemble, manifest};
 
 pub(super) struct RelocateImages;
@@ -47,7 +47,7 @@ impl StepPlugin for RelocateImages {
             }
         }
         if *chart == original {
-            return Err("no image matched".into());
+            return Err(NoMatch("image").into());
         }
         Ok(())
     }

@@ -37,6 +37,9 @@ pub(crate) struct Metadata {
 
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 pub(crate) struct Spec {
+    /// The version of the build rules; 1 if unset. Format 2 corrects what the `oam` and `draft` sources build.
+    #[schemars(range(min = 1, max = 2))]
+    pub format: Option<u32>,
     /// The upstream version, an exact semantic version.
     pub version: String,
     /// The number of this packaging of the version. Increase it whenever the recipe changes.

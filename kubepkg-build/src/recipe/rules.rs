@@ -22,6 +22,11 @@ pub(super) fn check(document: &Document, spec: &Spec) -> Result<(), BuildError> 
         "/spec/version",
         "must be an exact semantic version such as 1.2.3",
     );
+    rules.require(
+        matches!(spec.format, None | Some(1 | 2)),
+        "/spec/format",
+        "must be 1 or 2; a later format needs a newer kubepkg",
+    );
     rules.require(spec.build >= 0, "/spec/build", "must not be negative");
     for (name, source) in &spec.sources {
         rules.source(&child("/spec/sources", name), source);

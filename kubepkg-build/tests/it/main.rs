@@ -1,6 +1,8 @@
 //! Recipes built through the public API, against servers on loopback.
 #![cfg(test)]
 
+#[cfg(feature = "oam")]
+mod applications;
 mod authoring;
 mod building;
 mod plugins;

@@ -1,12 +1,15 @@
 //! Commands for OAM applications.
 
+mod destination;
+
 use std::path::PathBuf;
 
-use clap::{ArgGroup, Args, Subcommand, ValueEnum};
-use kubepkg_build::builtin::oam::{Project, write_manifests};
-use kubepkg_oam::{Build, Delivery, Diagnostic, Error, ErrorKind, Registry};
+use clap::{ArgGroup, Args, Subcommand};
+use kubepkg_build::builtin::oam::Project;
+use kubepkg_oam::{Build, Diagnostic, Error, ErrorKind, Registry};
 use serde_json::{Value, json};
 
+use self::destination::Destination;
 use crate::args::Format;
 use crate::context::Context;
 use crate::error::CliError;
@@ -37,15 +40,11 @@ enum Action {
     /// Print the manifests of an application
     #[command(group = ArgGroup::new("target").args(["profile", "environment"]).required(true))]
     Build {
-        /// Write DIR/APPLICATION.yaml instead of printing
-        #[arg(short, long, value_name = "DIR")]
-        output: Option<PathBuf>,
         /// Build only one of the ordered groups
-        #[arg(long, value_name = "NAME")]
+        #[arg(long, value_name = "NAME", conflicts_with = "layout")]
         group: Option<String>,
-        /// Write prune-protection and force-replace as annotations for this tool
-        #[arg(long, value_name = "TOOL")]
-        delivery: Option<Tool>,
+        #[command(flatten)]
+        destination: Destination,
         #[command(flatten)]
         input: Input,
     },
@@ -62,12 +61,6 @@ enum Action {
     },
     /// Print the JSON Schema of Applications, for editors
     Schema,
-}
-
-#[derive(Clone, Copy, Debug, ValueEnum)]
-enum Tool {
-    Flux,
-    Helm,
 }
 
 #[derive(Debug, Args)]
@@ -111,6 +104,9 @@ struct Input {
     /// Refuse a custom capability that has no definition
     #[arg(long)]
     strict_capabilities: bool,
+    /// Compile as a recipe with this spec.format does
+    #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u8).range(1..=2))]
+    recipe_format: u8,
     #[command(flatten, next_help_heading = "Downloading charts and manifests")]
     network: Network,
 }
@@ -136,6 +132,9 @@ impl Input {
         project.cluster_id.clone_from(&self.cluster_id);
         project.capability_defs.clone_from(&self.capability_def);
         project.strict_capabilities = self.strict_capabilities;
+        if self.recipe_format == 1 {
+            project.format = kubepkg_oam::Format::V1;
+        }
         project
     }
 }
@@ -153,31 +152,22 @@ pub(crate) async fn run(
         .map_err(CliError::other)?;
     match &app.action {
         Action::Build {
-            output,
             group,
-            delivery,
+            destination,
             input,
         } => {
             let mut project = input.project();
             project.group.clone_from(group);
-            let mut build = match project.compile(registry, input.network.options()?).await {
+            let build = match project.compile(registry, input.network.options()?).await {
                 Ok(build) => build,
                 Err(error) => return Ok(report(&error, context)),
             };
-            deliver(&mut build, *delivery);
-            context.warn(std::mem::take(&mut build.warnings));
-            if build.objects().next().is_none() {
-                context.out.warning("no resources generated");
-            } else if let Some(directory) = output {
-                let path =
-                    write_manifests(directory, group.as_ref().unwrap_or(&build.name), &build)
-                        .map_err(CliError::other)?;
-                context.out.message(&format!("wrote {}", path.display()));
-            } else {
-                context
-                    .out
-                    .result(&build.to_yaml().map_err(CliError::other)?)?;
-            }
+            destination.write(
+                build,
+                group.as_deref(),
+                input.flux_namespace.as_deref(),
+                context,
+            )?;
         }
         Action::Validate(input) => {
             let result = input
@@ -211,22 +201,6 @@ pub(crate) async fn run(
 
 fn is_structured(context: &Context) -> bool {
     matches!(context.format, Format::Json | Format::Yaml)
-}
-
-fn deliver(build: &mut Build, tool: Option<Tool>) {
-    match tool {
-        Some(Tool::Flux) => build.annotate_for(Delivery::Flux),
-        Some(Tool::Helm) => build.annotate_for(Delivery::Helm),
-        None if build
-            .units()
-            .any(|unit| unit.intent.prune_protection || unit.intent.force_replace) =>
-        {
-            build.warnings.push(
-                "prune-protection and force-replace have no effect without --delivery".to_owned(),
-            );
-        }
-        None => {}
-    }
 }
 
 /// Prints one unwrapped line for each problem, which editors and CI annotations can parse.

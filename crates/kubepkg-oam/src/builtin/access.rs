@@ -4,10 +4,10 @@ use serde_json::{Value, json};
 
 use crate::context::Context;
 use crate::error::{Error, Result};
-use crate::json::{Json, fill};
+use crate::json::Json;
 use crate::kinds::Scope;
-use crate::naming::{NameRole, NameSpec};
-use crate::object::group_kind;
+use crate::naming::{NameRole, NameSpec, component_label_value};
+use crate::object::{group_kind, is_helm_release, operator_pod_labels, running_template_path};
 use crate::target::Target;
 
 pub(super) fn network_policy(
@@ -22,7 +22,11 @@ pub(super) fn network_policy(
         component,
     );
     let name = context.resolve_name(&name.suffix("allow").authored(properties, "name"))?;
-    let mut spec = json!({"podSelector": {"matchLabels": target.labels()}});
+    let labels = other_pod_labels(target, context).filter(|_| {
+        context.corrects("the policy selects by the label app, which the pods may not have")
+    });
+    let mut spec =
+        json!({"podSelector": {"matchLabels": labels.unwrap_or_else(|| target.labels())}});
     for (key, direction) in [("ingress", "Ingress"), ("egress", "Egress")] {
         if let Some(rules) = properties.get(key) {
             spec.push("policyTypes", direction.into());
@@ -36,8 +40,43 @@ pub(super) fn network_policy(
         &name,
         json!({"spec": spec}),
     );
-    target.emit(format!("{component}-networkpolicy"), vec![policy]);
+    target.emit_as("networkpolicy", vec![policy]);
     Ok(())
+}
+
+/// The labels of the component's pods, where [`Target::labels`] would miss some.
+fn other_pod_labels(target: &Target<'_>, context: &mut Context<'_>) -> Option<Value> {
+    let (objects, app) = (target.objects(), target.labels());
+    let templates: Vec<_> = objects
+        .iter()
+        .filter_map(|object| Some(object.at(running_template_path(object)?)))
+        .collect();
+    let mut operated = objects.iter().filter_map(operator_pod_labels);
+    let labels = if objects.iter().any(is_helm_release)
+        || templates
+            .iter()
+            .any(|pod| *pod.at("metadata.labels.app") != app["app"])
+    {
+        Some(
+            json!({context.options.label_key(): component_label_value(target.component().owner())}),
+        )
+    } else if templates.is_empty() {
+        let selector = || {
+            target.own("Service")?["spec"]
+                .get("selector")
+                .filter(|labels| labels.entries("").next().is_some())
+                .cloned()
+        };
+        operated.next().or_else(selector)
+    } else {
+        None
+    };
+    for missed in operated {
+        context.warn(&format!(
+            "the policy does not select the pods with {missed}; give them a component of their own"
+        ));
+    }
+    labels.filter(|labels| *labels != app)
 }
 
 pub(super) fn cilium_policy(
@@ -95,7 +134,7 @@ pub(super) fn rbac(
             json!({"roleRef": {"apiGroup": GROUP, "kind": kind, "name": role}, "subjects": [subject]}),
         )?;
     }
-    target.emit(format!("{component}-rbac"), objects);
+    target.emit_as("rbac", objects);
     Ok(())
 }
 
@@ -114,46 +153,4 @@ fn account<'a>(target: &'a Target<'_>) -> Result<&'a str> {
         (None, Some(account)) => Ok(account.text("metadata.name")),
         (None, None) => Ok(&target.component().name),
     }
-}
-
-pub(super) fn security_context(
-    properties: &Value,
-    target: &mut Target<'_>,
-    _: &mut Context<'_>,
-) -> Result<()> {
-    let mut for_pod = properties.only(&["runAsNonRoot", "runAsUser", "runAsGroup", "fsGroup"]);
-    let mut for_container = properties.only(&[
-        "runAsNonRoot",
-        "allowPrivilegeEscalation",
-        "readOnlyRootFilesystem",
-    ]);
-    if properties["psaLevel"] == "restricted" {
-        let shared = json!({"runAsNonRoot": true, "seccompProfile": {"type": "RuntimeDefault"}});
-        fill(&mut for_pod, &shared);
-        fill(&mut for_container, &shared);
-        for_container.set("allowPrivilegeEscalation", false);
-        for_container.set("readOnlyRootFilesystem", true);
-        for_container.push("capabilities.drop", "ALL".into());
-    }
-    let linux_only = properties.without(&["psaLevel", "runAsNonRoot", "scope"]);
-    for pod in target.pod_specs("psaLevel")? {
-        let is_windows = pod.text("os.name") == "windows";
-        if let Some((key, _)) = linux_only.entries("").find(|_| is_windows) {
-            return Err(Error::at(key, "cannot be set for a Windows pod"));
-        }
-        let adapt = |context: &Value| {
-            if is_windows {
-                context.only(&["runAsNonRoot"])
-            } else {
-                context.clone()
-            }
-        };
-        pod.set("securityContext", adapt(&for_pod));
-        for list in ["containers", "initContainers"] {
-            pod.items_mut(list)
-                .iter_mut()
-                .for_each(|container| container.set("securityContext", adapt(&for_container)));
-        }
-    }
-    Ok(())
 }

@@ -7,6 +7,7 @@ use serde_json::Value;
 use crate::context::Context;
 use crate::document::Component;
 use crate::error::{Error, ErrorKind, RefusalClass, Result};
+use crate::format::Format;
 use crate::json::Json;
 use crate::kinds::{Scope, defined_by, kubernetes_scope};
 use crate::object::{POD_KINDS, api_of, describe, flatten, group_of, is_list, kind_of};
@@ -67,8 +68,10 @@ pub(super) fn crd(component: &Component, context: &mut Context<'_>) -> Result<Ve
 
 fn load(properties: &Value, context: &Context<'_>) -> Result<Vec<Value>> {
     let Some(url) = properties["url"].as_str() else {
-        return parse(&Source::new("inline", properties.text("inline")))
-            .map_err(|error| error.under("inline"));
+        return parse(
+            &Source::new("inline", properties.text("inline")).with_format(context.options.format),
+        )
+        .map_err(|error| error.under("inline"));
     };
     let download = || {
         context.policy().check_url(url)?;
@@ -77,15 +80,17 @@ fn load(properties: &Value, context: &Context<'_>) -> Result<Vec<Value>> {
             .manifests
             .as_ref()
             .ok_or_else(|| Error::new("no manifest fetcher is configured"))?;
-        parse(&Source::new(
-            "download",
-            fetcher.fetch(url, context.policy())?,
-        ))
+        parse_foreign("download", fetcher.fetch(url, context.policy())?)
     };
     download().map_err(|error| error.under("url"))
 }
 
-pub(super) fn parse(source: &Source) -> Result<Vec<Value>> {
+/// Reads manifests that were written for kubectl or Helm, and so with their conversion of keys.
+pub(super) fn parse_foreign(name: &str, text: impl Into<Vec<u8>>) -> Result<Vec<Value>> {
+    parse(&Source::new(name, text).with_format(Format::V1))
+}
+
+fn parse(source: &Source) -> Result<Vec<Value>> {
     let documents = source
         .documents()
         .map_err(|error| error.about("failed to read manifests"))?;
@@ -101,7 +106,7 @@ pub(super) fn parse(source: &Source) -> Result<Vec<Value>> {
 pub(super) fn adopt(
     objects: &mut [Value],
     properties: &Value,
-    context: &Context<'_>,
+    context: &mut Context<'_>,
     authored: bool,
 ) -> Result<()> {
     let (mut scopes, mut errors): (BTreeMap<_, _>, _) = (
@@ -109,7 +114,15 @@ pub(super) fn adopt(
         Error::default(),
     );
     for (path, entry) in properties.select("scopeOverrides.*") {
-        if *scopes.entry(kind_of(entry)).or_insert(Scope::of(entry)) != Scope::of(entry) {
+        let kind = kind_of(entry);
+        if objects.iter().all(|object| kind_of(object) != kind) {
+            context.warn(&format!("{path} has no effect: there is no {kind}"));
+        } else if kubernetes_scope(&kind).is_some_and(|scope| scope != Scope::of(entry)) {
+            context.warn(&format!(
+                "{path} has no effect: the scope of {kind} is fixed"
+            ));
+        }
+        if *scopes.entry(kind).or_insert(Scope::of(entry)) != Scope::of(entry) {
             errors.add(
                 &path,
                 "contradicts a CRD in the same source, or an earlier override",

@@ -12,7 +12,6 @@ use crate::json::{Json, child, fill, object, plain};
 use crate::naming::{NameRole, NameSpec, digest, shorten_name};
 use crate::object::describe;
 use crate::remote::ChartRequest;
-use crate::source::Source;
 
 const PHASES: [&str; 5] = [
     "pre-install",
@@ -124,10 +123,12 @@ pub(super) fn render(component: &Component, context: &mut Context<'_>) -> Result
         release: &release_name(component),
         namespace: context.namespace(),
         values: &values,
+        kube_version: properties["kubeVersion"].as_str(),
+        api_versions: &properties.texts("apiVersions"),
     };
     let objects = renderer
         .render(&request)
-        .and_then(|text| carried::parse(&Source::new("chart output", text)));
+        .and_then(|text| carried::parse_foreign("chart output", text));
     let objects = objects.map_err(|error| redact(error, &properties["secretValues"]))?;
     let mut objects = order_hooks(objects, context);
     carried::adopt(&mut objects, properties, context, false)?;

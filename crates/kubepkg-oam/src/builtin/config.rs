@@ -89,10 +89,7 @@ pub(super) fn certificate(
         &name,
         body,
     );
-    target.emit(
-        format!("{}-certificate", target.component().name),
-        vec![certificate],
-    );
+    target.emit_as("certificate", vec![certificate]);
     Ok(())
 }
 

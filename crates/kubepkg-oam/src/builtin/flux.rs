@@ -44,13 +44,29 @@ fn share_source(
     Ok((name, source))
 }
 
-fn oci_repository(properties: &Value) -> Value {
+fn oci_repository(properties: &Value, is_chart: bool, context: &mut Context<'_>) -> Value {
     let mut spec = properties["source"].only(&["url"]);
-    let is_digest = properties.text("version").starts_with("sha256:");
-    spec.set(
-        if is_digest { "ref.digest" } else { "ref.tag" },
-        properties["version"].clone(),
-    );
+    let Some(version) = properties["version"].as_str() else {
+        return spec;
+    };
+    // `1.x` is a valid tag, but not a chart's.
+    let numbers = version.split(['-', '+']).next().unwrap_or_default();
+    let is_range = version.contains(|c| "<>=~^*|, ".contains(c))
+        || is_chart
+            && numbers
+                .split('.')
+                .any(|part| part.eq_ignore_ascii_case("x"));
+    let mut corrects = || context.corrects(&format!("version {version:?} is not a tag"));
+    if version.starts_with("sha256:") {
+        spec.set("ref.digest", version);
+    } else if is_range && corrects() {
+        spec.set("ref.semver", version);
+    } else if version.contains('+') && corrects() {
+        // As `helm push` tags it.
+        spec.set("ref.tag", version.replace('+', "_"));
+    } else {
+        spec.set("ref.tag", version);
+    }
     spec
 }
 
@@ -84,7 +100,7 @@ pub(super) fn helm(component: &Component, context: &mut Context<'_>) -> Result<L
     let mut reference =
         json!({"kind": kind, "name": source["name"], "namespace": source["namespace"]});
     if source.has("url") || source.has("endpoint") {
-        let (spec, identity) = chart_source(kind, properties);
+        let (spec, identity) = chart_source(kind, properties, context);
         let (name, emitted) = share_source(kind, spec, &identity, component, context)?;
         components.extend(emitted);
         release.order_after(&name);
@@ -106,7 +122,7 @@ pub(super) fn helm(component: &Component, context: &mut Context<'_>) -> Result<L
 }
 
 /// The spec of a generated source, and the identity that decides which components share it.
-fn chart_source(kind: &str, properties: &Value) -> (Value, String) {
+fn chart_source(kind: &str, properties: &Value, context: &mut Context<'_>) -> (Value, String) {
     let (url, mut spec) = (
         properties.text("source.url"),
         properties["source"].without(&["kind", "name"]),
@@ -115,7 +131,7 @@ fn chart_source(kind: &str, properties: &Value) -> (Value, String) {
         "GitRepository" => format!("git:{spec}"),
         "Bucket" => format!("bucket:{spec}"),
         "OCIRepository" => {
-            spec = oci_repository(properties);
+            spec = oci_repository(properties, true, context);
             spec.set(
                 "layerSelector",
                 json!({"mediaType": CHART_LAYER, "operation": "copy"}),
@@ -202,7 +218,7 @@ fn unnamed_identity(properties: &Value) -> String {
 
 pub(super) fn oci(component: &Component, context: &mut Context<'_>) -> Result<Lowered> {
     let (properties, kind) = (&component.properties, "OCIRepository");
-    let mut spec = oci_repository(properties);
+    let mut spec = oci_repository(properties, false, context);
     spec.set("interval", properties.text("interval"));
     let mut apply = component.member(
         "fluxcd-kustomization",

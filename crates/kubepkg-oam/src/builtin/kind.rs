@@ -137,6 +137,14 @@ impl ComponentHandler for Projection {
             .map_err(|problem| Error::new(format!("object name: {problem}")))?;
         let mut body = component.properties.clone();
         self.adjust(&mut body, component, context)?;
+        let pod = match self.type_name {
+            "pod" => "",
+            "cronjob" => "jobTemplate.spec.template.spec",
+            _ => "template.spec",
+        };
+        if body.at(pod).has("volumes") {
+            pod::merge_claim_volumes(body.slot(pod), context);
+        }
         for path in self.empty_blocks() {
             body.set_default(path, object());
         }

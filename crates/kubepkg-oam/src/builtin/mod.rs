@@ -15,6 +15,7 @@ mod policies;
 mod postgresql;
 mod routing;
 mod scaling;
+mod security;
 mod storage;
 mod webservice;
 mod workload;
@@ -168,8 +169,8 @@ const TRAITS: [(&str, Apply, &str); 16] = [
     ("secret", config::secret, "A Secret"),
     (
         "security-context",
-        access::security_context,
-        "Replaces the security contexts of the component's pods",
+        security::security_context,
+        "Sets the security contexts of the component's pods",
     ),
     (
         "topology-spread",

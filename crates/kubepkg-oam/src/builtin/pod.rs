@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use crate::context::Context;
 use crate::document::{Component, EnvironmentPolicy};
 use crate::error::{Error, Result};
 use crate::json::{Json, compact, join, object};
@@ -132,6 +133,49 @@ fn pod_volume(volume: &Value) -> Value {
         ),
     };
     json!({"name": volume["name"], key: compact(source)})
+}
+
+/// Gives each claim one volume. The kubelet never starts a pod that has two volumes for one claim.
+pub(super) fn merge_claim_volumes(pod: &mut Value, context: &mut Context<'_>) {
+    const CLAIM: &str = "persistentVolumeClaim.claimName";
+    const READ_ONLY: &str = "persistentVolumeClaim.readOnly";
+    let mut kept: Vec<Value> = Vec::new();
+    for volume in pod.remove("volumes").items("") {
+        let claim = volume.at(CLAIM);
+        if claim.is_string()
+            && let Some(first) = kept.iter_mut().find(|first| first.at(CLAIM) == claim)
+        {
+            let problem = format!("the pod cannot start with two volumes for claim {claim}");
+            let devices = pod.select("*.*.volumeDevices.*.name");
+            if devices
+                .iter()
+                .any(|(_, name)| **name == volume["name"] || **name == first["name"])
+            {
+                context.warn(&problem);
+            } else if context.corrects(&problem) {
+                for list in ["containers", "initContainers"] {
+                    let containers = pod.items_mut(list).iter_mut();
+                    for mount in
+                        containers.flat_map(|container| container.items_mut("volumeMounts"))
+                    {
+                        if let Some(used) = [&*first, volume]
+                            .iter()
+                            .find(|used| used["name"] == mount["name"])
+                        {
+                            mount.set("readOnly", used.is_true(READ_ONLY).then_some(true));
+                            mount.set("name", first.text("name"));
+                        }
+                    }
+                }
+                if !volume.is_true(READ_ONLY) {
+                    first.slot("persistentVolumeClaim").remove("readOnly");
+                }
+                continue;
+            }
+        }
+        kept.push(volume.clone());
+    }
+    pod.set("volumes", kept);
 }
 
 fn finish_container(container: &mut Value, policy: &EnvironmentPolicy) -> Result<()> {

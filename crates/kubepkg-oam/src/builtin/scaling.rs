@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::pod::exclusive_volume;
 use crate::context::Context;
 use crate::error::{Error, Result};
+use crate::format::Format;
 use crate::json::Json;
 use crate::naming::{NameRole, NameSpec};
 use crate::object::{describe, kind_of};
@@ -21,6 +22,14 @@ pub(super) fn scaler(
 ) -> Result<()> {
     let (component, namespace) = (&target.component().name, Some(context.namespace()));
     let (min, max) = replica_range(properties, target, context)?;
+    if let Some(replicas) = target.component().properties.int("replicas")
+        && replicas > min
+        && context.options.format > Format::V1
+    {
+        context.warn(&format!(
+            "the autoscaler overrides replicas: {replicas}; raise minReplicas to keep that many"
+        ));
+    }
     let deployment = target.own("Deployment.apps").ok_or_else(no_deployment)?;
     let mut body = json!({"spec": {
         "scaleTargetRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": deployment.at("metadata.name")},

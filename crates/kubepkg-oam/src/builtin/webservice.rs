@@ -7,6 +7,7 @@ use super::storage::default_class;
 use crate::context::Context;
 use crate::document::{Component, Trait};
 use crate::error::Result;
+use crate::format::Format;
 use crate::handler::Lowered;
 use crate::json::{Json, object};
 use crate::naming::{NameRole, NameSpec, component_label_value};
@@ -73,6 +74,15 @@ pub(super) fn lower(component: &Component, context: &mut Context<'_>) -> Result<
             .properties
             .set("serviceAccountName", account.object_name());
         members.push(account);
+        let has_rules = component
+            .traits
+            .iter()
+            .any(|attached| attached.type_name() == "rbac");
+        if has_rules && context.options.format > Format::V1 {
+            deployment
+                .properties
+                .set_default("automountServiceAccountToken", true);
+        }
     }
     members.insert(0, deployment);
     forward_traits(component, &mut members, 0);

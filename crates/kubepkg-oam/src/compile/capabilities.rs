@@ -93,6 +93,24 @@ impl Session<'_> {
     ) -> Result<Option<String>> {
         let (name, renderings) = (&definition.name, &self.options.profile.renderings);
         let scoped = join(name, properties.text("scope"));
+        let keys = || {
+            renderings
+                .keys()
+                .map(String::as_str)
+                .filter(|key| key.split('.').next() == Some(name))
+        };
+        if scoped != *name && !renderings.contains_key(&scoped) && keys().next().is_some() {
+            let used = if renderings.contains_key(name) {
+                format!("{name:?}")
+            } else {
+                "none".to_owned()
+            };
+            self.state.warnings.push(format!(
+                "scope {}: the ClusterProfile has no capability {scoped:?}, so {used} is used{}",
+                properties["scope"],
+                suggestion(&scoped, keys().filter(|key| key != name)),
+            ));
+        }
         let Some((key, rendering)) = renderings
             .get_key_value(&scoped)
             .or_else(|| renderings.get_key_value(name))

@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use crate::error::{Error, ErrorKind, Result};
 use crate::json::Json;
-use crate::object::{kind_of, qualified_name};
-use crate::output::{Build, FLUX_FORCE};
+use crate::object::{is_volume, kind_of, qualified_name};
+use crate::output::{Build, FLUX_FORCE, FORCED_BY_INTENT};
 
 /// The objects that more than one producer generates, each with the indexes of its producers.
 fn contested<'a>(
@@ -76,12 +76,7 @@ pub fn check_collisions(builds: &[Build]) -> Result<()> {
 pub(super) fn forced_volumes(build: &Build) -> Vec<String> {
     let mut warnings = Vec::new();
     for unit in build.units() {
-        for volume in unit.objects.iter().filter(|object| {
-            matches!(
-                kind_of(object).as_str(),
-                "PersistentVolume" | "PersistentVolumeClaim"
-            )
-        }) {
+        for volume in unit.objects.iter().filter(|object| is_volume(object)) {
             let maps = volume.select("metadata.labels|annotations");
             let is_marked = maps
                 .iter()
@@ -89,7 +84,7 @@ pub(super) fn forced_volumes(build: &Build) -> Vec<String> {
             let cause = match (is_marked, unit.intent.force_replace) {
                 (false, false) => continue,
                 (false, true) => format!(
-                    "is covered by the force-replace delivery intent of its application: where the delivery workflow \
+                    "{FORCED_BY_INTENT} of its application: where the delivery workflow \
                      maps that intent (for Flux, {FLUX_FORCE}: enabled), an update that changes an immutable field"
                 ),
                 (true, intent) => {

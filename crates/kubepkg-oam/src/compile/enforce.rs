@@ -8,6 +8,7 @@ use crate::error::{Error, RefusalClass as Class, Result};
 use crate::json::{Json, join};
 use crate::kinds::{Kinds, Scope};
 use crate::object::{POD_KINDS, describe, group_kind, group_of, kind_of, template_path};
+use crate::output::Build;
 use crate::syntax;
 use crate::units::Quantity;
 
@@ -43,6 +44,16 @@ const RSYNC_CAPABILITIES: [&str; 7] = [
     "SETGID",
     "SETUID",
     "SYS_CHROOT",
+];
+
+const MONITORING: &[(&str, Field)] = &[
+    ("", Field::Pod),
+    ("", Field::OperatorImage),
+    ("replicas", Field::Replicas),
+    ("storage.volumeClaimTemplate.spec", Field::Claim),
+    ("storage.ephemeral.volumeClaimTemplate.spec", Field::Claim),
+    ("thanos", Field::OperatorImage),
+    ("thanos.resources", Field::Resources),
 ];
 
 /// The fields below `spec` that the policy covers, besides pod templates.
@@ -111,16 +122,64 @@ fn fields(kind: &str) -> &'static [(&'static str, Field)] {
             ("*.moverSecurityContext", F::Security),
             ("rsync", F::Rsync),
         ],
-        ("Alertmanager", "monitoring.coreos.com") => &[
-            ("", F::Pod),
-            ("", F::OperatorImage),
-            ("replicas", F::Replicas),
-            ("storage.volumeClaimTemplate.spec", F::Claim),
-            ("storage.ephemeral.volumeClaimTemplate.spec", F::Claim),
-        ],
+        ("Alertmanager", "monitoring.coreos.com") => MONITORING,
         ("BGPPeer", "metallb.io") => &[("password", F::Secret)],
         _ => &[],
     }
+}
+
+/// Like [`fields`], for kinds that run pods and have no component type.
+fn operator_workload_fields(kind: &str) -> &'static [(&'static str, Field)] {
+    use Field as F;
+    match kind.split_once('.').unwrap_or_default() {
+        ("Prometheus" | "PrometheusAgent" | "ThanosRuler", "monitoring.coreos.com") => MONITORING,
+        ("Rollout", "argoproj.io")
+        | ("DeploymentConfig", "apps.openshift.io")
+        | ("Service" | "Configuration", "serving.knative.dev")
+        | ("CloneSet" | "StatefulSet" | "DaemonSet" | "BroadcastJob", "apps.kruise.io") => &[
+            ("template.spec", F::Pod),
+            ("replicas", F::Replicas),
+            ("volumeClaimTemplates.*.spec", F::Claim),
+        ],
+        ("ScaledJob" | "ScaledObject", "keda.sh") => &[
+            ("jobTargetRef.template.spec", F::Pod),
+            ("maxReplicaCount", F::Replicas),
+        ],
+        ("JobSet", "jobset.x-k8s.io") => {
+            &[("replicatedJobs.*.template.spec.template.spec", F::Pod)]
+        }
+        ("LeaderWorkerSet", "leaderworkerset.x-k8s.io") => &[
+            ("leaderWorkerTemplate.*.spec", F::Pod),
+            ("replicas", F::Replicas),
+        ],
+        _ => &[],
+    }
+}
+
+/// Separate from [`check`], because format 1 only warns about these kinds.
+pub(super) fn check_operator_workloads(build: &Build, policy: &EnvironmentPolicy) -> Result<()> {
+    let mut errors = Error::default();
+    for unit in build.units() {
+        for object in &unit.objects {
+            let mut checker = Checker {
+                policy,
+                is_rendered: false,
+                errors: Error::default(),
+            };
+            checker.below(
+                &object["spec"],
+                "spec",
+                operator_workload_fields(&kind_of(object)),
+            );
+            errors.collect(
+                checker
+                    .errors
+                    .or(())
+                    .map_err(|error| unit.origin.blame(error.about(&describe(object)))),
+            );
+        }
+    }
+    errors.or(())
 }
 
 /// Checks one object. Secret values are allowed in one that `is_rendered` from a chart.

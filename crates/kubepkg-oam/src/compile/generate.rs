@@ -143,6 +143,7 @@ impl Session<'_> {
                 is_edited: false,
                 intent: DeliveryIntent::default(),
                 emitted: Vec::new(),
+                roles: BTreeSet::new(),
                 routes: Vec::new(),
             });
         }
@@ -150,6 +151,7 @@ impl Session<'_> {
             name: name.clone(),
             origin: Arc::clone(&node.first.provenance.origin),
             is_component: true,
+            is_carried: targets.iter().any(|target| target.is_carried),
             ..context.unit
         };
         if targets.len() > 1 {

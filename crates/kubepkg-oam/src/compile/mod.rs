@@ -3,10 +3,12 @@
 //! An element that fails a stage is left out of the later ones while the others continue, so that
 //! one run reports as many problems as possible.
 
+mod autoscaled;
 mod capabilities;
 mod check;
 mod collisions;
 mod enforce;
+mod entries;
 mod generate;
 mod holders;
 mod lower;
@@ -14,10 +16,12 @@ mod network;
 mod order;
 mod ownership;
 mod raw;
+mod references;
 mod session;
 
 pub(crate) use capabilities::evaluate_profile;
 pub use collisions::check_collisions;
+pub(crate) use entries::check_policy_entries;
 pub(crate) use session::Session;
 
 use crate::document::Application;
@@ -58,5 +62,15 @@ fn stages(session: &mut Session<'_>, mut application: Application) -> Result<Bui
         .errors
         .collect(ownership::apply(&mut build, session.options));
     build.warnings.extend(collisions::forced_volumes(&build));
+    if session.enforces {
+        let result = enforce::check_operator_workloads(&build, &session.options.policy);
+        session
+            .errors
+            .collect(session.options.format.refuses(result, &mut build.warnings));
+    }
+    autoscaled::release_replicas(&mut build, session.options.format);
+    build
+        .warnings
+        .extend(references::check(&build, &session.options.label_key()));
     collisions::check_units(&build).map(|()| build)
 }

@@ -1,7 +1,7 @@
 //! Parameters of an application template.
 //!
 //! `${name}` is substituted in parsed values, never in text, so a value cannot add YAML structure.
-//! Keys are not substituted, and substituted values are not scanned again.
+//! Keys are not substituted, and substituted values are not scanned again. `$${name}` is the text `${name}`.
 
 use std::collections::BTreeMap;
 
@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use super::envelope;
 use crate::error::{Error, Result, suggestion};
+use crate::format::Format;
 use crate::json::{Json, child, plain, type_name};
 use crate::source::Source;
 
@@ -179,6 +180,11 @@ impl<'a> Scope<'a> {
     fn interpolate(&mut self, mut text: &str) -> Result<String> {
         let mut result = String::new();
         while let Some((before, name, after)) = placeholder(text) {
+            if before.ends_with('$') && self.parameters.source.format() > Format::V1 {
+                result.extend([before, "{"]);
+                text = &text[before.len() + 2..];
+                continue;
+            }
             let value = self.value(name)?;
             if value.is_array() || value.is_object() {
                 return Err(Error::new(format!(

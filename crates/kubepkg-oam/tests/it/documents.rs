@@ -1,8 +1,8 @@
 //! Parsing, error positions and parameters.
 
 use kubepkg_oam::{
-    Application, Build, ClusterProfile, Compiler, Environment, Options, Parameters, Registry,
-    Result, Source,
+    Application, Build, ClusterProfile, Compiler, Environment, Format, Options, Parameters,
+    Registry, Result, Source,
 };
 use serde_json::{Value, json};
 
@@ -255,4 +255,34 @@ fn environments_name_files_inside_their_directory() {
     assert_refused(find("a", "prd"), "did you mean \"prod\"?");
     assert_refused(find("../a", "prod"), "relative path");
     assert_refused(find("/a", "prod"), "relative path");
+}
+
+#[test]
+fn keys_stay_text_and_placeholders_have_an_escape_from_format_2() {
+    let data = |format, data: &str| {
+        let read = |kind, spec: &str| document(kind, spec).with_format(format);
+        let package = read(
+            "Package",
+            "{parameters: [{name: p, type: string, default: v}]}",
+        );
+        let application = read(
+            "Application",
+            &format!(
+                "{{components: [{{name: c, type: configmap, properties: {{data: {data}}}}}]}}"
+            ),
+        );
+        let compiler = Compiler::new(Registry::default(), Options::default()).unwrap();
+        let build = compiler
+            .compile_source(&application, Some(&Parameters::parse(&package).unwrap()))
+            .unwrap();
+        build.objects().next().unwrap()["data"].clone()
+    };
+    assert_eq!(
+        data(
+            Format::V2,
+            "{on: é, yes: b,\r\n  010: '$${HOME:-${p}}', 1.10: '$${p}', '1': $$}"
+        ),
+        json!({"on": "é", "yes": "b", "010": "${HOME:-v}", "1.10": "${p}", "1": "$$"})
+    );
+    assert_eq!(data(Format::V1, "{on: '$${p}'}"), json!({"true": "$v"}));
 }

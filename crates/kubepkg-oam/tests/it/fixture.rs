@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use kubepkg_oam::{
     API_VERSION, Application, Build, ChartRenderer, ChartRequest, Compiler, Component,
-    EnvironmentPolicy, Error, ManifestFetcher, Options, Policy, Registry, Result, Source, Trait,
+    EnvironmentPolicy, Error, Format, ManifestFetcher, Options, Policy, Registry, Result, Source,
+    Trait,
 };
 use serde_json::{Value, json};
 
@@ -47,6 +48,7 @@ impl ChartRenderer for Remote {
         };
         match request.chart {
             Some("failing") => Err(Error::new(format!("bad values {}", request.values))),
+            Some("cluster") => Ok(secret(&[request.kube_version.unwrap(), &request.api_versions.concat()].concat())),
             Some("hooks") => Ok(["main", "post-install", "pre-delete", "pre-install"].map(secret).join("\n---\n")),
             Some("pod") => Ok(json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p"}, "spec": request.values}).to_string()),
             _ => Ok(secret(request.release)),
@@ -75,7 +77,7 @@ pub(crate) fn overlay(mut base: Value, over: &Value) -> Value {
 }
 
 /// Reads elements separated by `; `: `[NAME:]TYPE {..}` is a component (named `web` by default),
-/// `+TYPE {..}` a trait, `!TYPE {..}` a policy, and `tier`, `profile`, `policy`, `namespace` and `flux`
+/// `+TYPE {..}` a trait, `!TYPE {..}` a policy, and `tier`, `profile`, `policy`, `namespace`, `format` and `flux`
 /// are settings. Workloads get an image and charts a source. `LONG` is 70 letters, `HUGE` over 1 MiB.
 pub(crate) fn scenario(text: &str) -> Result<(Application, Options)> {
     let (mut application, mut options, mut profile) = (
@@ -95,6 +97,7 @@ pub(crate) fn scenario(text: &str) -> Result<(Application, Options)> {
                 options.policy = EnvironmentPolicy::parse(&document("EnvironmentPolicy", body))?;
             }
             "namespace" if !body.starts_with('{') => options.namespace = Some(body.into()),
+            "format" if body == "1" => options.format = Format::V1,
             "flux" => options.flux_namespace = Some(body.into()),
             "tier" => last
                 .unwrap()

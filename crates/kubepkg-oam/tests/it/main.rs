@@ -7,5 +7,6 @@ mod documents;
 mod extensions;
 mod fixture;
 mod invariants;
+mod layouts;
 mod metadata;
 mod scenarios;

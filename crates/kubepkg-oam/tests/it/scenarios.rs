@@ -24,6 +24,25 @@ fn refuses_what_the_table_lists() {
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
+#[test]
+fn warns_about_what_the_table_lists() {
+    let mut failures = Vec::new();
+    for line in lines(include_str!("../cases/warnings.txt")) {
+        let (scenario, expected) = line.split_once(" => ").unwrap();
+        let warnings = build(scenario).map(|build| build.warnings.join("\n"));
+        if !warnings.as_ref().is_ok_and(|text| {
+            if expected == "none" {
+                text.is_empty()
+            } else {
+                text.contains(expected)
+            }
+        }) {
+            failures.push(format!("{line}\n  got: {warnings:?}"));
+        }
+    }
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
 fn query(build: &Build, query: &str) -> Value {
     match query {
         "objects" => build.objects().map(id).collect(),

@@ -3,7 +3,9 @@
 use std::sync::OnceLock;
 
 use kubepkg_api::ChartRef;
-use kubepkg_helm::{Capabilities, Chart, ChartLimits, ReleaseFacts, RenderOptions, Values, render};
+use kubepkg_helm::{
+    Capabilities, Chart, ChartLimits, KubeVersion, ReleaseFacts, RenderOptions, Values, render,
+};
 use kubepkg_oam::{
     ChartRenderer, ChartRequest, EnvironmentPolicy, Error, ManifestFetcher, Result, Source,
 };
@@ -82,6 +84,14 @@ impl Downloads {
 
 impl ChartRenderer for Downloads {
     fn render(&self, request: &ChartRequest<'_>) -> Result<String> {
+        let mut capabilities = Capabilities::default();
+        if let Some(version) = request.kube_version {
+            capabilities.kube_version = KubeVersion::parse(version)
+                .map_err(|error| Error::at("kubeVersion", error.to_string()))?;
+        }
+        capabilities
+            .api_versions
+            .extend(request.api_versions.iter().map(ToString::to_string));
         let chart = self.runtime.block_on(self.chart(request))?;
         let release = ReleaseFacts::install(request.release, request.namespace);
         let options = RenderOptions {
@@ -92,7 +102,7 @@ impl ChartRenderer for Downloads {
             &chart,
             &Values::from(request.values),
             &release,
-            &Capabilities::default(),
+            &capabilities,
             &options,
         )
         .map_err(failure)?;

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use kubepkg_oam::{
     Build, CapabilityDefinition, ClusterProfile, Compiler, Environment, EnvironmentPolicy, Error,
-    Options, Parameters, Registry, Result, Source,
+    Format, Options, Parameters, Registry, Result, Source,
 };
 use kubepkg_source::SourceOptions;
 use serde::Deserialize;
@@ -52,6 +52,9 @@ pub struct Project {
     pub cluster_id: Option<String>,
     /// Builds only this ordered group.
     pub group: Option<String>,
+    /// The version of the output. A recipe sets it with `spec.format`.
+    #[serde(skip)]
+    pub format: Format,
     /// The directory that all paths are relative to and must stay inside.
     #[serde(skip)]
     pub(super) root: Option<PathBuf>,
@@ -156,6 +159,7 @@ impl Project {
                 .unwrap_or_default();
         }
         options.definitions = errors.collect(self.definitions()).unwrap_or_default();
+        options.format = self.format;
         options.strict_capabilities = self.strict_capabilities;
         options.namespace.clone_from(&self.namespace);
         options.flux_namespace.clone_from(&self.flux_namespace);
@@ -249,7 +253,7 @@ impl Project {
         file.take(Source::MAX_BYTES as u64 + 1)
             .read_to_end(&mut bytes)
             .map_err(unreadable(path))?;
-        Ok(Source::new(path.display().to_string(), bytes))
+        Ok(Source::new(path.display().to_string(), bytes).with_format(self.format))
     }
 }
 

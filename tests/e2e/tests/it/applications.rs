@@ -79,6 +79,8 @@ async fn the_guide_runs_and_the_api_server_accepts_the_catalogue() {
     for part in [
         "launcher.gokure.dev/component: web",
         "shop: ok",
+        "the order of orders-00, orders-01 is lost",
+        "path: ./clusters/prod/orders/orders-01",
         "error: shop/app.yaml:7:7: ",
         "replicas 9 exceeds",
         " nginx:1.29 ",

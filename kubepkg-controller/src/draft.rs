@@ -24,6 +24,7 @@ use kube::runtime::{Predicate, PredicateConfig, WatchStreamExt, predicates, watc
 use kube::{Api, Client, Resource, ResourceExt};
 use kubepkg_api::draft::{DraftRepository, DraftRevision};
 use kubepkg_api::{ApiGroup, chain, condition, keys};
+use kubepkg_draft::Functions;
 use serde::de::DeserializeOwned;
 
 use context::{Context, Error};
@@ -43,7 +44,32 @@ impl Watched for DraftRevision {}
 ///
 /// `group` is the main API group. The CRDs of [`kubepkg_api::draft::crds`] and the `git` program must be installed.
 pub async fn run(client: Client, group: ApiGroup, shutdown: impl Future<Output = ()>) {
-    let ctx = Arc::new(Context::new(client, group));
+    Drafts::new(client, group).run(shutdown).await;
+}
+
+/// The draft controller, for an operator with pipeline functions of its own.
+#[must_use]
+pub struct Drafts(Context);
+
+impl Drafts {
+    /// A controller with the built-in functions.
+    pub fn new(client: Client, group: ApiGroup) -> Self {
+        Self(Context::new(client, group))
+    }
+
+    /// Sets the functions that pipelines may use.
+    pub fn functions(mut self, functions: Functions) -> Self {
+        self.0.functions = functions;
+        self
+    }
+
+    /// Runs as [`run`] does.
+    pub async fn run(self, shutdown: impl Future<Output = ()>) {
+        reconcile(Arc::new(self.0), shutdown).await;
+    }
+}
+
+async fn reconcile(ctx: Arc<Context>, shutdown: impl Future<Output = ()>) {
     let repositories = controller::<DraftRepository>(&ctx);
     let revisions = controller::<DraftRevision>(&ctx);
     let forgetful = Arc::clone(&ctx);

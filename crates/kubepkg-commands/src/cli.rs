@@ -91,6 +91,12 @@ impl Cli {
         self
     }
 
+    /// Sets the functions that the pipelines of drafts may use.
+    pub fn functions(mut self, functions: kubepkg_draft::Functions) -> Self {
+        self.extensions.functions = functions;
+        self
+    }
+
     /// Sets the component and trait types of applications.
     pub fn applications(mut self, registry: kubepkg_oam::Registry) -> Self {
         self.extensions.applications = registry;

@@ -10,6 +10,7 @@ pub(crate) struct Extensions {
     pub(crate) admission: kubepkg_repo::Admission,
     pub(crate) plugins: kubepkg_build::Plugins,
     pub(crate) applications: kubepkg_oam::Registry,
+    pub(crate) functions: kubepkg_draft::Functions,
     pub(crate) repositories: Vec<(String, RepositorySpec)>,
     pub(crate) hidden: Vec<String>,
     pub(crate) about: Option<String>,

@@ -173,7 +173,7 @@ impl Deviation {
 fn check(directory: &Path, case: &Value, deviation: Option<&Deviation>) -> Outcome {
     let local = Files::read(&directory.join("local"))?;
     let verdict = text(&case["proposal"]["verdict"]);
-    if verdict == "deviate" {
+    if verdict == "deviate" || deviation.is_some() {
         return deviation
             .ok_or("no entry in deviations.yaml")?
             .check(directory, case, &local);

@@ -11,6 +11,7 @@ a13: {conflicts: 1}
 a16: {edits: [[cm.yaml, fast, slow]]}
 a18: {conflicts: 1, upstream: [x.yaml]}
 a20: {edits: [[x.yaml, "port: 80", 'port: "80"']]}
+a22: {edits: [[cm.yaml, one, ONE]]}
 a25: {edits: [[cm.yaml, 'a: "1"', 'a: "2"']]}
 a26: {edits: [[d.yaml, "replicas: 5", "replicas: 5 # kpt-set: ${replicas}"]]}
 a28: {edits: [[x.yaml, "k: v", "k: w"]]}

@@ -70,7 +70,9 @@ pub enum Error {
         location: String,
         reason: &'static str,
     },
-    #[error("{path}: unsupported function {function}; the built-in functions are {supported}")]
+    #[error(
+        "{path}: unsupported function {function}; the available functions are {supported}, and an administrator can map other images to executables"
+    )]
     UnsupportedFunction {
         path: String,
         function: String,

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use crate::error::Error;
 use crate::files::Files;
+use crate::ignore::Ignored;
 use crate::resource::text;
 use crate::upstream::Location;
 use crate::yaml::{Document, Stream};
@@ -14,9 +15,15 @@ pub(crate) const API_VERSION: &str = "kpt.dev/v1";
 
 /// The directories below the root that hold a Kptfile.
 pub(crate) fn subpackages(files: &Files) -> impl Iterator<Item = &str> {
+    kptfiles(files).filter_map(|(path, _)| path.strip_suffix("/Kptfile"))
+}
+
+/// The Kptfiles outside ignored directories.
+pub(crate) fn kptfiles(files: &Files) -> impl Iterator<Item = (&str, &[u8])> {
+    let ignored = Ignored::of(files);
     files
         .iter()
-        .filter_map(|(path, _)| path.strip_suffix("/Kptfile"))
+        .filter(move |(path, _)| is_kptfile(path) && !ignored.contains_directory_of(path))
 }
 
 pub(crate) fn is_kptfile(path: &str) -> bool {
@@ -64,8 +71,7 @@ impl<'a> Kptfile<'a> {
 
     /// Every Kptfile, with its directory.
     pub(crate) fn all(files: &'a Files) -> Result<Vec<(&'a str, Self)>, Error> {
-        let found = files.iter().filter(|(path, _)| is_kptfile(path));
-        found
+        kptfiles(files)
             .map(|(path, data)| {
                 Ok((
                     path.strip_suffix("/Kptfile").unwrap_or_default(),

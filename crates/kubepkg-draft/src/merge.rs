@@ -4,6 +4,7 @@
 
 mod compare;
 mod fields;
+mod lines;
 mod resources;
 mod schema;
 mod strategy;

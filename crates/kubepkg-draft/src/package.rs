@@ -1,4 +1,4 @@
-//! Creates, clones and upgrades a whole package.
+//! Creates and clones a whole package.
 
 use std::collections::BTreeMap;
 
@@ -6,14 +6,15 @@ use serde_json::json;
 
 use crate::error::Error;
 use crate::files::Files;
-use crate::kptfile::{self, API_VERSION, KPTFILE, Kptfile, is_kptfile};
-use crate::merge::{Merged, Strategy, merge_fetching};
+use crate::kptfile::{self, API_VERSION, KPTFILE, Kptfile, kptfiles};
 use crate::render::{LOCAL_CONFIG, PACKAGE_CONTEXT};
 use crate::resource::track;
 use crate::upstream::{Fetch, Location, Upstream};
+use crate::yaml::Stream;
 
 /// Bounds the fetches of one operation, since declarations can form a cycle.
 const MAX_DECLARED: usize = 50;
+pub(crate) const CONTEXT_FILE: &str = "package-context.yaml";
 
 /// A new package: a Kptfile, a README and the package context.
 ///
@@ -42,7 +43,7 @@ pub fn init_package(
             json!({ "info": info }),
         ),
         (
-            "package-context.yaml",
+            CONTEXT_FILE,
             json!({ "apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata(PACKAGE_CONTEXT) }),
             json!({ "data": { "name": name } }),
         ),
@@ -56,12 +57,12 @@ pub fn init_package(
     Ok(files)
 }
 
-/// A copy of `upstream` under a new name that records where it came from.
+/// A copy of `upstream` under a new name that records where it came from. A plain directory gets a Kptfile.
 ///
 /// `fetch` reads the subpackages that upstream only declares.
 ///
 /// # Errors
-/// The upstream package is invalid or has no Kptfile, or a declared subpackage cannot be fetched.
+/// The upstream package is invalid, or a declared subpackage cannot be fetched.
 pub fn clone_package(upstream: &Upstream, name: &str, fetch: &dyn Fetch) -> Result<Files, Error> {
     let mut files = copy(upstream, name).map_err(Error::input("upstream"))?;
     fetch_declared(&mut files, &confined(fetch, &upstream.lock))?;
@@ -70,6 +71,11 @@ pub fn clone_package(upstream: &Upstream, name: &str, fetch: &dyn Fetch) -> Resu
 
 fn copy(upstream: &Upstream, name: &str) -> Result<Files, Error> {
     let mut files = prepare(&upstream.files)?;
+    if files.get(KPTFILE).is_none() {
+        files.set(KPTFILE, init_package(name, "", &[], "")?.0.get(KPTFILE));
+        kptfile::edit(&mut files, KPTFILE, |value| kptfile::remove(value, "info"))?;
+    }
+    let mut files = with_context(&files, name)?;
     kptfile::edit(&mut files, KPTFILE, |value| {
         value["metadata"]["name"] = json!(name);
         kptfile::set_upstream(value, &upstream.lock);
@@ -77,17 +83,37 @@ fn copy(upstream: &Upstream, name: &str) -> Result<Files, Error> {
     Ok(files)
 }
 
+/// Puts `name` in the package context, if there is one. Blueprints use it as a namespace, which has no dots.
+pub(crate) fn with_context(files: &Files, name: &str) -> Result<Files, Error> {
+    let mut named = files.clone();
+    if let Some(data) = files.get(CONTEXT_FILE) {
+        let stream = Stream::parse(CONTEXT_FILE, data)?;
+        let texts = stream.documents.iter().map(|document| {
+            let mut value = document.value.clone();
+            if value["metadata"]["name"] == PACKAGE_CONTEXT && value["data"].is_object() {
+                value["data"]["name"] = name.replace('.', "-").into();
+            }
+            Ok((Some(document), document.rewrite(&value)?))
+        });
+        named.put(
+            CONTEXT_FILE,
+            stream.join(texts.collect::<Result<Vec<_>, Error>>()?),
+        );
+    }
+    Ok(named)
+}
+
 /// Upstream content as a clone has it: with identity comments and without upstream's own status.
-fn prepare(upstream: &Files) -> Result<Files, Error> {
+pub(crate) fn prepare(upstream: &Files) -> Result<Files, Error> {
     let mut files = track(upstream)?;
-    for (path, _) in upstream.iter().filter(|(path, _)| is_kptfile(path)) {
+    for (path, _) in kptfiles(upstream) {
         kptfile::edit(&mut files, path, |value| kptfile::remove(value, "status"))?;
     }
     Ok(files)
 }
 
 /// Keeps a remote package from pulling in repositories of this machine.
-fn confined(fetch: &dyn Fetch, parent: &Location) -> impl Fetch {
+pub(crate) fn confined(fetch: &dyn Fetch, parent: &Location) -> impl Fetch {
     move |location: &Location| {
         if location.is_local() && !parent.is_local() {
             return Err(Error::NoUpstream {
@@ -100,7 +126,7 @@ fn confined(fetch: &dyn Fetch, parent: &Location) -> impl Fetch {
 }
 
 /// Fills each subpackage that consists of a Kptfile with an upstream and no lock.
-fn fetch_declared(files: &mut Files, fetch: &dyn Fetch) -> Result<(), Error> {
+pub(crate) fn fetch_declared(files: &mut Files, fetch: &dyn Fetch) -> Result<(), Error> {
     for _ in 0..=MAX_DECLARED {
         files.check()?;
         let declared = Kptfile::all(files)?
@@ -115,6 +141,9 @@ fn fetch_declared(files: &mut Files, fetch: &dyn Fetch) -> Result<(), Error> {
         };
         let filled = fetch.fetch(&target).and_then(|upstream| {
             let mut content = prepare(&upstream.files)?;
+            if content.get(KPTFILE).is_none() {
+                content.set(KPTFILE, stub.0.get(KPTFILE));
+            }
             let declaration = Kptfile::required(&stub)?;
             kptfile::edit(&mut content, KPTFILE, |value| {
                 for (key, declared) in declaration.value().as_object().into_iter().flatten() {
@@ -130,64 +159,6 @@ fn fetch_declared(files: &mut Files, fetch: &dyn Fetch) -> Result<(), Error> {
         limit: MAX_DECLARED,
         unit: "declared subpackages",
     })
-}
-
-/// Merges the changes from `old` to `new` into `local` and locks it to `new`.
-///
-/// # Errors
-/// `local` is not locked to `old`, since a wrong base would turn edits into deletions; otherwise as [`merge`](crate::merge()).
-pub fn upgrade_package(
-    local: &Files,
-    old: &Upstream,
-    new: &Upstream,
-    strategy: Option<Strategy>,
-    fetch: &dyn Fetch,
-) -> Result<Merged, Error> {
-    let lock = Kptfile::required(local)?.lock().ok_or(Error::NoLock)?;
-    if (lock.path(), &lock.commit) != (old.lock.path(), &old.lock.commit) {
-        let [given, locked] = [&old.lock, &lock].map(|at| format!("{at} ({:.12})", at.commit));
-        return Err(Error::WrongBase { given, locked });
-    }
-    let base = prepare(&old.files).map_err(Error::input("base"))?;
-    let upstream = prepare(&new.files).map_err(Error::input("upstream"))?;
-    let fetch = confined(fetch, &new.lock);
-    let mut merged = merge_fetching([&base, &upstream, local], strategy, Some(&fetch))?;
-    kptfile::edit(&mut merged.files, KPTFILE, |value| {
-        kptfile::set_upstream(value, &new.lock);
-    })?;
-    fetch_declared(&mut merged.files, &fetch)?;
-    Ok(merged)
-}
-
-/// Upgrades `local` to another reference of the upstream that its Kptfile names; by default to an edited
-/// `upstream.git.ref`, or else to [`Fetch::latest`].
-///
-/// A given `strategy` replaces the Kptfile's `updateStrategy`, if it has one.
-///
-/// # Errors
-/// The package has no lock or a version cannot be fetched; otherwise as [`merge`](crate::merge()).
-pub fn upgrade_to(
-    local: &Files,
-    reference: Option<&str>,
-    strategy: Option<Strategy>,
-    fetch: &dyn Fetch,
-) -> Result<Merged, Error> {
-    let own = Kptfile::required(local)?;
-    let lock = own.lock().ok_or(Error::NoLock)?;
-    let mut target = own.upstream().unwrap_or_else(|| lock.clone()).at("");
-    match reference {
-        Some(reference) => reference.clone_into(&mut target.reference),
-        None if target.reference == lock.reference => target.reference = fetch.latest(&target)?,
-        None => {}
-    }
-    let new = fetch.fetch(&target)?;
-    let mut merged = upgrade_package(local, &fetch.fetch(&lock)?, &new, strategy, fetch)?;
-    if let Some(strategy) = own.strategy().and(strategy) {
-        kptfile::edit(&mut merged.files, KPTFILE, |value| {
-            value["upstream"]["updateStrategy"] = json!(strategy.as_str());
-        })?;
-    }
-    Ok(merged)
 }
 
 /// The lock of every package that has one, by directory. The root's directory is empty.

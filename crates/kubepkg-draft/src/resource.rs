@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use crate::error::Error;
 use crate::files::Files;
+use crate::ignore::Ignored;
 use crate::yaml::{Block, Document, Stream, comments, is_yaml};
 
 /// Starts the comment on `metadata` that keeps a resource's upstream name through local renames.
@@ -108,9 +109,10 @@ fn metadata_comment(text: &str) -> Option<(&str, usize)> {
     None
 }
 
-/// Parses the YAML files one by one and refuses a file that holds one identity twice.
+/// Parses the YAML files that are not ignored, one by one, and refuses a file that holds one identity twice.
 pub(crate) fn streams(files: &Files) -> impl Iterator<Item = Result<(&str, Stream<'_>), Error>> {
-    files.iter().filter(|(path, _)| is_yaml(path)).map(|(path, data)| {
+    let ignored = Ignored::of(files);
+    files.iter().filter(move |(path, _)| is_yaml(path) && !ignored.contains(path)).map(|(path, data)| {
         let stream = Stream::parse(path, data)?;
         let mut lines = BTreeMap::new();
         for document in stream.resources().filter(|_| stream.documents.len() > 1) {

@@ -91,7 +91,8 @@ pub fn clone_subpackage(
 }
 
 /// `parent` with the subpackage in `directory` replaced by the result of `upgrade`, which usually calls
-/// [`upgrade_package`](crate::upgrade_package) or [`upgrade_to`](crate::upgrade_to).
+/// [`upgrade_package`](crate::upgrade_package) or [`upgrade_to`](crate::upgrade_to). Prefer
+/// [`Upgrade::subpackage`](crate::Upgrade::subpackage), which does not take the parent's pipeline for an edit.
 ///
 /// # Errors
 /// There is no such subpackage, it is inside another one, or `upgrade` fails.

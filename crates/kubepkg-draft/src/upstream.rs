@@ -110,7 +110,7 @@ pub trait Fetch {
     /// The repository, the reference or the directory cannot be read.
     fn fetch(&self, location: &Location) -> Result<Upstream, Error>;
 
-    /// The reference to upgrade to by default: the highest published revision if the location is one, or else its own.
+    /// The reference to upgrade to by default: the highest published revision or semantic version if the location is one, or else its own.
     ///
     /// # Errors
     /// The repository cannot be read.

@@ -10,5 +10,6 @@ mod flow;
 mod layout;
 mod rewrite;
 
+pub(crate) use align::align;
 pub(crate) use document::{Document, Stream, is_yaml};
-pub(crate) use layout::{Block, comments};
+pub(crate) use layout::{Block, MAX_DEPTH, comments};

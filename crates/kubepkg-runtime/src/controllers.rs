@@ -84,7 +84,16 @@ impl Controllers {
             Box::pin(hub.run(stopped())),
         ];
         if platform.drafts {
-            loops.push(Box::pin(drafts(client.clone(), group.clone(), stopped())));
+            let functions = extensions
+                .functions
+                .clone()
+                .with_mappings(&platform.draft_function);
+            loops.push(Box::pin(drafts(
+                client.clone(),
+                group.clone(),
+                functions,
+                stopped(),
+            )));
         }
         let mut jobs: Vec<Task> = vec![Box::pin(startup::migrate_storage(
             client.clone(),
@@ -119,11 +128,19 @@ impl Controllers {
     }
 }
 
-async fn drafts(client: Client, group: ApiGroup, shutdown: impl Future<Output = ()>) {
+async fn drafts(
+    client: Client,
+    group: ApiGroup,
+    functions: kubepkg_draft::Functions,
+    shutdown: impl Future<Output = ()>,
+) {
     tokio::pin!(shutdown);
     tokio::select! {
         () = startup::install_draft_crds(&client, &group) => {}
         () = &mut shutdown => return,
     }
-    draft::run(client, group, shutdown).await;
+    draft::Drafts::new(client, group)
+        .functions(functions)
+        .run(shutdown)
+        .await;
 }

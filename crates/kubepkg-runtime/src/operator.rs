@@ -90,6 +90,12 @@ impl Operator {
         self
     }
 
+    /// Sets the functions that the pipelines of drafts may use.
+    pub fn functions(mut self, functions: kubepkg_draft::Functions) -> Self {
+        self.extensions.functions = functions;
+        self
+    }
+
     /// Sets the policies that indexes and versions must pass.
     pub fn admission(mut self, admission: Admission) -> Self {
         self.extensions.admission = admission;

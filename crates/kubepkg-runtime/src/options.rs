@@ -46,6 +46,7 @@ impl Default for Options {
 pub(crate) struct Extensions {
     pub(crate) transports: Transports,
     pub(crate) admission: Admission,
+    pub(crate) functions: kubepkg_draft::Functions,
     pub(crate) repositories: BTreeMap<String, RepositorySpec>,
     pub(crate) flags: PlatformFlags,
 }

@@ -38,6 +38,9 @@ pub(crate) struct PlatformFlags {
     /// Install the draft CRDs and run their controller; requires git
     #[arg(long)]
     pub(crate) drafts: bool,
+    /// Run this executable for a function image in the pipelines of drafts (repeatable)
+    #[arg(long, value_name = "IMAGE=FILE", requires = "drafts")]
+    pub(crate) draft_function: Vec<kubepkg_draft::Mapping>,
     /// Secret in each release's namespace that Flux pulls charts with
     #[arg(long, value_name = "NAME", help_heading = "Backends")]
     pub(crate) flux_source_secret: Option<String>,

@@ -3,7 +3,7 @@
 
 use async_trait::async_trait;
 use kubepkg_draft::git::Remotes;
-use kubepkg_draft::{Error, Fetch, Location, manifests};
+use kubepkg_draft::{Error, Fetch, Files, Location, manifests, omissions};
 use kubepkg_source::tree::Tree;
 
 use crate::plugin::{PluginCall, PluginError, SourceOutput, SourcePlugin};
@@ -25,11 +25,12 @@ impl SourcePlugin for Draft {
         if !lock.repo.contains(':') {
             lock.repo = call.recipe_dir().join(&lock.repo).display().to_string();
         }
-        tokio::task::spawn_blocking(move || read(&lock)).await?
+        let format = call.format();
+        tokio::task::spawn_blocking(move || read(&lock, format)).await?
     }
 }
 
-fn read(lock: &Location) -> Result<SourceOutput, PluginError> {
+fn read(lock: &Location, format: u32) -> Result<SourceOutput, PluginError> {
     let tag = &lock.reference;
     let published = match Remotes::default().fetch(&Location::new(
         &lock.repo,
@@ -52,9 +53,50 @@ fn read(lock: &Location) -> Result<SourceOutput, PluginError> {
         )
         .into());
     }
+    output(&published.files, format)
+}
+
+fn output(published: &Files, format: u32) -> Result<SourceOutput, PluginError> {
+    let (mut files, mut warnings) = (Files::default(), Vec::new());
+    for (path, data) in published.iter() {
+        if format == 1 && path.rsplit('/').next() == Some(".krmignore") {
+            warnings.push(format!("{path} has no effect without spec.format: 2"));
+        } else {
+            files.insert(path, data)?;
+        }
+    }
+    let selected = manifests(&files).map_err(|error| {
+        [vec![error.to_string()], warnings.clone()]
+            .concat()
+            .join("; ")
+    })?;
     let mut tree = Tree::default();
-    for (path, data) in manifests(&published.files)?.iter() {
+    for (path, data) in selected.iter() {
         tree.insert(path, data.to_vec())?;
     }
-    Ok(SourceOutput::new(tree))
+    warnings.extend(omissions(&files));
+    Ok(warnings
+        .into_iter()
+        .fold(SourceOutput::new(tree), SourceOutput::with_warning))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn krmignore_applies_from_format_2() {
+        let mut files = Files::default();
+        files.insert(".krmignore", "a.yaml").unwrap();
+        files
+            .insert("a.yaml", "{apiVersion: v1, kind: Secret}")
+            .unwrap();
+        let [old, new] = [1, 2].map(|format| output(&files, format).unwrap());
+        assert!(old.files.get("a.yaml").is_some() && new.files.is_empty());
+        assert_eq!(
+            old.warnings,
+            [".krmignore has no effect without spec.format: 2"]
+        );
+        assert_eq!(new.warnings, ["left out, listed in .krmignore: a.yaml:1"]);
+    }
 }

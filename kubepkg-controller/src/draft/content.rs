@@ -3,8 +3,8 @@
 use kubepkg_api::draft::{DraftRevisionSpec, SubpackageOperation};
 use kubepkg_draft::git::{Change, Remotes, Revision, Store};
 use kubepkg_draft::{
-    Error, Fetch, Files, Merged, clone_package, clone_subpackage, init_package, upgrade_package,
-    upgrade_subpackage,
+    Error, Fetch, Files, Functions, Merged, SubpackageDir, clone_package, clone_subpackage,
+    init_package,
 };
 
 use super::inputs::{Operation, Source, Upgrade};
@@ -14,6 +14,7 @@ pub(super) fn create(
     spec: &DraftRevisionSpec,
     source: &Source,
     remotes: &Remotes,
+    functions: Functions,
 ) -> Result<Revision, Error> {
     let name = spec.package_name.rsplit('/').next().unwrap_or_default();
     let (kind, merged) = match source {
@@ -28,7 +29,13 @@ pub(super) fn create(
         Source::Copy(current) => ("copy", store.fetch(current)?.files.into()),
         Source::Upgrade(current, upgrade) => (
             "upgrade",
-            merge(&store.fetch(current)?.files, upgrade, remotes)?,
+            merge(
+                &store.fetch(current)?.files,
+                None,
+                upgrade,
+                remotes,
+                functions,
+            )?,
         ),
     };
     let change = Change::new(&format!("Create {}", spec.object_name()))
@@ -48,6 +55,7 @@ pub(super) fn operate(
     request: &SubpackageOperation,
     operation: &Operation,
     remotes: &Remotes,
+    functions: Functions,
 ) -> Result<Revision, Error> {
     let (directory, parent) = (request.subpackage_dir.parse()?, store.read(draft)?);
     let (summary, merged) = match operation {
@@ -57,7 +65,7 @@ pub(super) fn operate(
         ),
         Operation::Upgrade(upgrade) => (
             format!("Upgrade {directory} to {}", upgrade.new.reference),
-            upgrade_subpackage(&parent, &directory, |local| merge(local, upgrade, remotes))?,
+            merge(&parent, Some(&directory), upgrade, remotes, functions)?,
         ),
     };
     let change = Change::new(&summary)
@@ -66,19 +74,27 @@ pub(super) fn operate(
     store.write(draft, &merged.files, &change)
 }
 
-fn merge(local: &Files, upgrade: &Upgrade, remotes: &Remotes) -> Result<Merged, Error> {
-    upgrade_package(
-        local,
-        &remotes.fetch(&upgrade.old)?,
-        &remotes.fetch(&upgrade.new)?,
-        Some(upgrade.strategy),
-        remotes,
-    )
+fn merge(
+    package: &Files,
+    directory: Option<&SubpackageDir>,
+    upgrade: &Upgrade,
+    remotes: &Remotes,
+    functions: Functions,
+) -> Result<Merged, Error> {
+    kubepkg_draft::Upgrade::new(package, remotes)
+        .subpackage(directory.cloned())
+        .strategy(upgrade.strategy)
+        .functions(functions)
+        .between(&remotes.fetch(&upgrade.old)?, &remotes.fetch(&upgrade.new)?)
 }
 
-pub(super) fn render(store: &mut Store, draft: &Revision) -> Result<Revision, Error> {
+pub(super) fn render(
+    store: &mut Store,
+    draft: &Revision,
+    functions: &Functions,
+) -> Result<Revision, Error> {
     let files = store.read(draft)?;
-    let rendered = kubepkg_draft::render(&files)?;
+    let rendered = functions.render(&files)?;
     if rendered == files {
         Ok(draft.clone())
     } else {

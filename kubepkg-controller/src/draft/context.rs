@@ -8,6 +8,7 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, Client, ResourceExt};
 use kubepkg_api::ApiGroup;
 use kubepkg_api::draft::{DraftObject, DraftRepository, DraftSpec, GitRepository, NameRef};
+use kubepkg_draft::Functions;
 use kubepkg_draft::git::{Credentials, Store};
 use tokio::sync::{Mutex as AsyncMutex, OwnedMutexGuard};
 
@@ -58,6 +59,7 @@ pub(super) type Slot = Option<(Store, (GitRepository, Credentials))>;
 pub(super) struct Context {
     pub(super) client: Client,
     pub(super) group: ApiGroup,
+    pub(super) functions: Functions,
     /// By UID of the DraftRepository.
     stores: Mutex<BTreeMap<Option<String>, Arc<AsyncMutex<Slot>>>>,
 }
@@ -67,6 +69,7 @@ impl Context {
         Self {
             client,
             group,
+            functions: Functions::default(),
             stores: Mutex::default(),
         }
     }

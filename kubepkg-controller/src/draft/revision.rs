@@ -135,11 +135,12 @@ impl Pass<'_> {
             remotes: Remotes::default(),
         };
         let spec = self.revision.spec.clone();
+        let functions = self.ctx.functions.clone();
         match (step, self.stored.clone()) {
             (Step::Create, _) | (_, None) => {
                 let (source, remotes) = (resolver.source().await?, resolver.remotes);
                 self.git(repository, move |store| {
-                    content::create(store, &spec, &source, &remotes).map(Some)
+                    content::create(store, &spec, &source, &remotes, functions).map(Some)
                 })
                 .await
             }
@@ -147,13 +148,14 @@ impl Pass<'_> {
                 let (operation, remotes) = (resolver.operation().await?, resolver.remotes);
                 let request = spec.subpackage_operation.unwrap_or_default();
                 self.git(repository, move |store| {
-                    content::operate(store, &draft, &request, &operation, &remotes).map(Some)
+                    content::operate(store, &draft, &request, &operation, &remotes, functions)
+                        .map(Some)
                 })
                 .await
             }
             (Step::Render, Some(draft)) => {
                 self.git(repository, move |store| {
-                    content::render(store, &draft).map(Some)
+                    content::render(store, &draft, &functions).map(Some)
                 })
                 .await?;
                 status::say(

@@ -36,6 +36,7 @@ pub struct Drafts {
     pub(super) namespace: String,
     timeout: Duration,
     pub(super) waits: bool,
+    pub(super) functions: kubepkg_draft::Functions,
 }
 
 impl Debug for Drafts {
@@ -74,6 +75,7 @@ impl Drafts {
             namespace,
             timeout: Duration::from_mins(5),
             waits: true,
+            functions: kubepkg_draft::Functions::default(),
         })
     }
 

@@ -10,8 +10,8 @@ use kubepkg_api::draft::{
 };
 use kubepkg_draft::git::{Change, Credentials, Remotes, Revision, Store};
 use kubepkg_draft::{
-    CHECKOUT_FILE, Error, Fetch, Files, Location, Merged, SubpackageDir, combine, upgrade_package,
-    upgrade_subpackage, validate,
+    CHECKOUT_FILE, Error, Fetch, Files, Functions, Location, Merged, SubpackageDir, Upgrade,
+    combine, validate,
 };
 use tokio::task::spawn_blocking;
 
@@ -32,6 +32,13 @@ pub struct Preview {
 }
 
 impl Drafts {
+    /// Sets the functions that previews render with. They should be the operator's.
+    #[must_use]
+    pub fn functions(mut self, functions: Functions) -> Self {
+        self.functions = functions;
+        self
+    }
+
     /// The content of a revision.
     ///
     /// # Errors
@@ -68,22 +75,15 @@ impl Drafts {
         let mut remotes = Remotes::default();
         let old = self.published(&upgrade.old_upstream, &mut remotes).await?;
         let new = self.published(&upgrade.new_upstream, &mut remotes).await?;
-        let strategy = upgrade.strategy().parse()?;
+        let strategy: kubepkg_draft::Strategy = upgrade.strategy().parse()?;
+        let functions = self.functions.clone();
         self.with_store(name, move |store, stored| {
             let before = store.read(&stored)?;
-            let merge = |local: &Files| {
-                upgrade_package(
-                    local,
-                    &remotes.fetch(&old)?,
-                    &remotes.fetch(&new)?,
-                    Some(strategy),
-                    &remotes,
-                )
-            };
-            let after = directory.map_or_else(
-                || merge(&before),
-                |directory| upgrade_subpackage(&before, &directory, merge),
-            )?;
+            let after = Upgrade::new(&before, &remotes)
+                .subpackage(directory)
+                .strategy(strategy)
+                .functions(functions)
+                .between(&remotes.fetch(&old)?, &remotes.fetch(&new)?)?;
             Ok(Preview { before, after })
         })
         .await

@@ -79,10 +79,10 @@ enum Action {
 /// Runs a command of this group.
 pub(crate) async fn run(
     Command::Draft(draft): &Command,
-    _extensions: &Extensions,
+    extensions: &Extensions,
     context: &mut Context,
 ) -> Result<Exit, CliError> {
-    let scope = &draft.scope;
+    let scope = &draft.scope.with_functions(&extensions.functions);
     match &draft.action {
         Action::Clone(command) => return Box::pin(command.run(scope, context)).await,
         Action::Upgrade(command) => return Box::pin(command.run(scope, context)).await,

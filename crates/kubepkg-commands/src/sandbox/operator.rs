@@ -34,6 +34,8 @@ impl Operator {
         let operator =
             kubepkg_runtime::Operator::new("kubepkg-operator", env!("CARGO_PKG_VERSION"))
                 .group(group.clone())
+                .arguments(["--drafts"])
+                .functions(extensions.functions.clone())
                 .transports(extensions.transports.clone())
                 .admission(extensions.admission.clone());
         let (stop, mut stopped) = watch::channel(false);
@@ -69,7 +71,10 @@ async fn install_kinds(client: &Client, group: &ApiGroup) -> Result<(), SandboxF
     let api: Api<CustomResourceDefinition> = Api::all(client.clone());
     let params = PatchParams::apply("kubepkg").force();
     let mut installing = JoinSet::new();
-    for definition in crd::crds(group) {
+    for definition in crd::crds(group)
+        .into_iter()
+        .chain(kubepkg_api::draft::crds(group))
+    {
         let (api, params) = (api.clone(), params.clone());
         installing.spawn(async move {
             let kind = definition.name_any();

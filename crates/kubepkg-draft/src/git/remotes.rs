@@ -48,7 +48,29 @@ impl Fetch for Remotes {
         let latest = self.read(&location.repo, |mirror| mirror.latest_number(directory))?;
         Ok(match (current, latest) {
             (Some(current), Some(latest)) if latest > current => format!("{directory}/v{latest}"),
-            _ => reference.clone(),
+            _ => self
+                .read(&location.repo, |mirror| newest_version(mirror, location))?
+                .unwrap_or_else(|| reference.clone()),
         })
     }
+}
+
+/// The highest tag with the prefix of the location's, if that is a semantic version. A release is never followed by a pre-release.
+fn newest_version(mirror: &Mirror, location: &Location) -> Option<String> {
+    fn split(tag: &str) -> Option<(&str, semver::Version)> {
+        tag.char_indices()
+            .find_map(|(at, _)| Some((&tag[..at], tag[at..].parse().ok()?)))
+    }
+    let reference = location.reference.trim_start_matches("refs/tags/");
+    let names = [
+        format!("refs/tags/{}/{reference}", location.path()),
+        format!("refs/tags/{reference}"),
+    ];
+    let (prefix, current) = split(names.iter().find(|name| mirror.refs.contains_key(*name))?)?;
+    let newer = mirror.refs.keys().filter_map(|name| {
+        let version: semver::Version = name.strip_prefix(prefix)?.parse().ok()?;
+        (version > current && (version.pre.is_empty() || !current.pre.is_empty()))
+            .then_some((version, name))
+    });
+    Some(newer.max()?.1.trim_start_matches("refs/tags/").to_owned())
 }

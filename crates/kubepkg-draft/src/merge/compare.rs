@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::lines;
 use crate::conflict::{Conflict, Side};
 use crate::error::Error;
 use crate::files::{File, Files};
@@ -43,11 +44,15 @@ impl Merged {
         );
     }
 
-    /// Merges a file as one value. If both sides changed it, the local file stays.
+    /// Merges a file as text. If both sides changed the same lines, the local file stays.
     pub(super) fn whole_file(&mut self, path: &str, trees: [&Files; 3]) {
         let [base, upstream, local] = trees.map(|tree| tree.get(path));
         let takes_upstream = upstream != base && is_unedited(path, base, local);
         if !takes_upstream && upstream != base && !is_unedited(path, upstream, local) {
+            let texts = [base, upstream, local].map(|data| str::from_utf8(data?).ok());
+            if let Some(text) = lines::merge(texts) {
+                return self.write(path, text.as_bytes(), trees);
+            }
             self.file_conflict(path, trees, Side::Local);
         }
         if let Some(data) = if takes_upstream { upstream } else { local } {

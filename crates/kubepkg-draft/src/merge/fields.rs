@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value};
 
+use super::lines;
 use super::schema::{Definitions, ListKey, Schema};
 use crate::conflict::{Conflict, Side};
 use crate::error::Error;
@@ -140,7 +141,9 @@ impl Walk<'_> {
                     Some(Object(self.mapping(values, schema)?))
                 }
             }
-            _ => self.conflict(values, Side::Upstream),
+            _ => lines::merge(values.map(|value| value?.as_str()))
+                .map(Value::from)
+                .or_else(|| self.conflict(values, Side::Upstream)),
         })
     }
 

@@ -9,6 +9,7 @@ use super::schema::Definitions;
 use crate::conflict::{Conflict, Side};
 use crate::error::Error;
 use crate::files::{Files, paths};
+use crate::ignore::Ignored;
 use crate::resource::{Identity, is_same, own_comments, streams};
 use crate::yaml::{Document, Stream};
 
@@ -25,9 +26,14 @@ struct Placed<'a> {
 }
 
 pub(super) fn merge(trees: [&Files; 3], definitions: &Definitions) -> Result<Merged, Error> {
-    let parsed = read_each(trees, |files| {
+    let mut parsed = read_each(trees, |files| {
         streams(files).collect::<Result<Streams, _>>()
     })?;
+    // A file that any side ignores is text on all sides.
+    let ignored = trees.map(Ignored::of);
+    for streams in &mut parsed {
+        streams.retain(|path, _| !ignored.iter().any(|side| side.contains(path)));
+    }
     let mut merged = Merged::default();
     let mut by_file: HashMap<&str, Vec<Placed>> = HashMap::new();
     for versions in match_resources(&parsed) {
@@ -107,7 +113,45 @@ fn match_resources<'a>(parsed: &'a [Streams<'a>; 3]) -> Vec<Versions<'a>> {
             matched[position][side] = Some(document);
         }
     }
+    follow_namespaces(&mut matched);
     matched
+}
+
+/// Joins the versions of a resource whose namespace changed, if no other resource could be meant.
+fn follow_namespaces(matched: &mut [Versions]) {
+    let mut incomplete: HashMap<_, Vec<usize>> = HashMap::new();
+    for (position, versions) in matched.iter().enumerate() {
+        if versions.iter().any(Option::is_none)
+            && let Some(&document) = versions.iter().flatten().next()
+        {
+            let identity = Identity {
+                namespace: "",
+                ..Identity::tracked(document)
+            };
+            if identity.is_named() {
+                incomplete.entry(identity).or_default().push(position);
+            }
+        }
+    }
+    for positions in incomplete.into_values() {
+        let sides = [0, 1, 2].map(|side| {
+            positions
+                .iter()
+                .filter_map(|at| matched[*at][side])
+                .collect::<Vec<_>>()
+        });
+        let namespaces: HashSet<_> = sides
+            .iter()
+            .flatten()
+            .map(|document| Identity::tracked(document).namespace)
+            .collect();
+        if namespaces.len() > 1 && !sides[0].is_empty() && sides.iter().all(|side| side.len() < 2) {
+            for at in &positions {
+                matched[*at] = [None; 3];
+            }
+            matched[positions[0]] = sides.map(|side| side.first().copied());
+        }
+    }
 }
 
 /// The file and the text of the merged resource, unless it is deleted.

@@ -18,23 +18,39 @@ pub(super) type Settings = BTreeMap<String, String>;
 
 #[derive(Clone)]
 pub(super) struct Item<'a> {
-    pub(super) document: &'a Document<'a>,
+    pub(super) path: String,
+    /// The original, unless a function added the item.
+    pub(super) document: Option<&'a Document<'a>>,
     /// The current value; null once removed.
     pub(super) value: Value,
     /// Whether a `configPath` names it.
     pub(super) is_config: bool,
 }
 
+impl Item<'_> {
+    /// The original, if it still has the item's value.
+    pub(super) fn unchanged(&self) -> Option<&Document<'_>> {
+        self.document
+            .filter(|document| document.value == self.value)
+    }
+
+    pub(super) fn spelled(&self) -> Value {
+        self.unchanged()
+            .map_or_else(|| self.value.clone(), Document::spelled)
+    }
+}
+
 pub(super) struct Call<'a, 'd> {
     pub(super) config: Value,
     pub(super) items: Vec<&'a mut Item<'d>>,
+    pub(super) kptfiles: Vec<&'a mut Item<'d>>,
 }
 
-pub(super) fn is_resource(value: &Value) -> bool {
+pub(crate) fn is_resource(value: &Value) -> bool {
     value["apiVersion"].is_string() && value["kind"].is_string()
 }
 
-pub(super) fn is_local_config(value: &Value) -> bool {
+pub(crate) fn is_local_config(value: &Value) -> bool {
     let marked = value["metadata"]["annotations"].get(LOCAL_CONFIG);
     marked.is_some_and(|mark| *mark != "false" && *mark != false)
         || matches!(

@@ -9,13 +9,17 @@ const MARKER: &str = "kpt-set:";
 pub(super) fn apply(call: &mut Call) -> Outcome {
     let setters = call.pairs("/data")?;
     for item in &mut call.items {
-        for (pointer, comment) in item.document.line_comments(MARKER) {
+        for (pointer, comment) in item
+            .document
+            .into_iter()
+            .flat_map(|document| document.line_comments(MARKER))
+        {
             if let (Some(pattern), Some(field)) = (
                 comment.strip_prefix(MARKER),
                 item.value.pointer_mut(&pointer),
             ) {
                 set(field, pattern.trim(), &setters)
-                    .map_err(|reason| format!("{}: {pointer}: {reason}", item.document.path))?;
+                    .map_err(|reason| format!("{}: {pointer}: {reason}", item.path))?;
             }
         }
     }

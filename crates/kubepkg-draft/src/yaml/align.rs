@@ -15,7 +15,7 @@ const LABELS: [&str; 6] = [
 
 /// For each item of `new`, the index of an equal item of `old`, or else of one with the same label.
 /// The remaining items are paired in order if there are equally many.
-pub(super) fn align(new: &[Value], old: &[Value]) -> Vec<Option<usize>> {
+pub(crate) fn align(new: &[Value], old: &[Value]) -> Vec<Option<usize>> {
     if let ([_], [_]) = (new, old) {
         return vec![Some(0)];
     }

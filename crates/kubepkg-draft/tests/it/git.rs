@@ -266,3 +266,28 @@ fn credentials_reach_the_server_and_no_message() {
     );
     assert_fails(check_url("--option"), "invalid Git URL");
 }
+
+#[test]
+fn the_latest_semantic_version_has_the_same_prefix_and_is_a_release() {
+    let remote = Remote::new();
+    create(&mut remote.store(), "one", &package(&[]));
+    remote.shell(
+        "for tag in a/v1.2.0 a/v1.10.0 a/v2.0.0-rc.1 a/v2.0.0-rc.2 a/b/v3.0.0 v4.0.0 v4.1.0
+        do git -C r.git tag $tag main; done",
+    );
+    let remotes = Remotes::default();
+    for (from, to) in [
+        ("a/v1.2.0", "a/v1.10.0"),
+        ("v1.2.0", "a/v1.10.0"),
+        ("a/v2.0.0-rc.1", "a/v2.0.0-rc.2"),
+        ("v4.0.0", "v4.1.0"),
+        ("main", "main"),
+    ] {
+        assert_eq!(
+            remotes
+                .latest(&Location::new(&remote.url(), "a", from))
+                .unwrap(),
+            to
+        );
+    }
+}

@@ -2,12 +2,14 @@
 
 #![expect(clippy::unwrap_used, reason = "test code")]
 
+mod functions;
 #[cfg(feature = "git")]
 mod git;
 mod merge;
 mod operations;
 mod properties;
 mod render;
+mod upstreams;
 
 use std::error::Error as _;
 

@@ -131,10 +131,10 @@ test "$refs" = "$(git ls-remote deployments.git)"
 draft init late --repository b; publish b.late.v1
 await d.app.v1 condition=Ready; says 'clone late: done' draft show d.app.v1
 
-echo 'pipeline: {mutators: [{image: starlark}]}' >> app/Kptfile
-fails 'unsupported function starlark' draft push d.app.v1 app
+echo 'pipeline: {mutators: [{image: kubeconform}]}' >> app/Kptfile
+fails 'unsupported function kubeconform' draft push d.app.v1 app
 says UnsupportedFunction revision get d.app.v1 -o yaml
-fails 'unsupported function starlark' draft propose d.app.v1
+fails 'unsupported function kubeconform' draft propose d.app.v1
 
 draft repo remove d; draft repo add d --url deployments.git
 says 'net*b.net.v1' draft subpackages d.app.v1
@@ -192,6 +192,24 @@ done
 draft push b.net.v2 next; publish b.net.v2; draft push d.app.v1 result
 says 'stringData.key*hidden' draft upgrade d.app.v1 --subpackage-dir once
 [[ $(revision get d.app.v1 -o yaml) != *hush* ]]
+"#,
+    );
+    Ok(())
+}
+
+#[test]
+fn the_sandbox_serves_drafts_and_only_a_flag_maps_an_executable() -> Result<(), Error> {
+    run(
+        &guide()?,
+        r#"
+git init -q --bare r.git
+kubepkg sandbox -- sh -ec 'kubepkg draft repo add r --url r.git; kubepkg draft init app --repository r; kubepkg draft pull r.app.v1 app'
+printf '#!/bin/sh\nsed s/before/after/' > rename; chmod +x rename
+echo '{apiVersion: v1, kind: Secret, metadata: {name: before}}' > app/s.yaml
+echo "pipeline: {mutators: [{image: $PWD/rename}]}" >> app/Kptfile
+fails 'unsupported function' kubepkg draft render app
+kubepkg draft render app --function rename=rename
+says after cat app/s.yaml
 "#,
     );
     Ok(())

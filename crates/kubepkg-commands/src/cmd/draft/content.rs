@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use kubepkg_client::draft::{DraftError, Revisions};
-use kubepkg_draft::{Files, Strategy, render};
+use kubepkg_draft::{Files, Strategy};
 use serde_json::json;
 
 use super::report::{changed, diff, print_text};
@@ -71,7 +71,7 @@ impl Render {
         let directory = Path::new(&self.target);
         if directory.is_dir() || self.target.contains('/') || !self.target.contains('.') {
             let before = Files::read(directory)?;
-            let after = render(&before)?;
+            let after = scope.functions.render(&before)?;
             after.write(directory, &before)?;
             context.out.message(&format!(
                 "files changed: {}",

@@ -2,13 +2,14 @@
 
 use kubepkg_api::GoDuration;
 use kubepkg_client::draft::{DraftError, Drafts};
+use kubepkg_draft::{Functions, Mapping};
 
 use crate::args::positive;
 use crate::context::Context;
 use crate::error::CliError;
 use crate::exit::Exit;
 
-#[derive(Debug, clap::Args)]
+#[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Cluster options")]
 pub(super) struct Scope {
     /// Namespace of the drafts [default: that of the kubeconfig context]
@@ -20,9 +21,27 @@ pub(super) struct Scope {
     /// How long to wait for the operator
     #[arg(long, global = true, value_name = "DURATION", default_value = "5m", value_parser = positive)]
     timeout: GoDuration,
+    /// Run this executable for a function image in local renders, upgrades and previews (repeatable)
+    #[arg(
+        long,
+        global = true,
+        value_name = "IMAGE=FILE",
+        help_heading = "Pipelines"
+    )]
+    function: Vec<Mapping>,
+    #[arg(skip)]
+    pub(super) functions: Functions,
 }
 
 impl Scope {
+    /// With a distribution's functions, and those of the command line over them.
+    pub(super) fn with_functions(&self, functions: &Functions) -> Self {
+        Self {
+            functions: functions.clone().with_mappings(&self.function),
+            ..self.clone()
+        }
+    }
+
     pub(super) async fn open(&self, context: &Context) -> Result<Drafts, CliError> {
         let drafts = Drafts::open(
             context.connection.client().await?,
@@ -31,6 +50,7 @@ impl Scope {
         )
         .await?;
         Ok(drafts
+            .functions(self.functions.clone())
             .wait(!self.no_wait)
             .timeout(self.timeout.to_std().unwrap_or_default()))
     }

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use kubepkg_api::draft::{DraftRevisionSpec, SubpackageOperation};
 use kubepkg_draft::git::Remotes;
-use kubepkg_draft::{Files, Strategy, SubpackageDir, upgrade_subpackage, upgrade_to};
+use kubepkg_draft::{Files, Strategy, SubpackageDir};
 
 use super::report::Report;
 use super::scope::Scope;
@@ -44,7 +44,7 @@ impl Upgrade {
         let directory: Option<SubpackageDir> =
             self.subpackage_dir.as_deref().map(str::parse).transpose()?;
         if let Some(local) = &self.local {
-            return self.run_locally(local, directory, context);
+            return self.run_locally(local, directory, scope, context);
         }
         let (drafts, name) = (
             scope.open(context).await?,
@@ -102,25 +102,19 @@ impl Upgrade {
         &self,
         local: &Path,
         directory: Option<SubpackageDir>,
+        scope: &Scope,
         context: &mut Context,
     ) -> Result<Exit, CliError> {
         let reference = self
             .revision
             .map(|number| format!("v{number}"))
             .or_else(|| self.reference.clone());
-        let upgrade = |files: &Files| {
-            upgrade_to(
-                files,
-                reference.as_deref(),
-                self.strategy,
-                &Remotes::default(),
-            )
-        };
         let before = Files::read(local)?;
-        let after = directory.map_or_else(
-            || upgrade(&before),
-            |directory| upgrade_subpackage(&before, &directory, upgrade),
-        )?;
+        let after = kubepkg_draft::Upgrade::new(&before, &Remotes::default())
+            .subpackage(directory)
+            .strategy(self.strategy)
+            .functions(scope.functions.clone())
+            .to(reference.as_deref())?;
         self.report.apply(local, &before, &after, context)
     }
 }

@@ -15,6 +15,10 @@ pub fn chain(error: &dyn Error) -> String {
             text.push_str(": ");
             text.push_str(&part);
         }
+        // `kube::Error` follows the server's message with a debug dump of the whole answer.
+        if text.contains("ApiError: ") {
+            text = text.replace(&format!("ApiError: {part} ({inner:?})"), &part);
+        }
         cause = inner.source();
     }
     text
@@ -40,5 +44,11 @@ mod tests {
             Some(Box::new(inner)),
         );
         assert_eq!(chain(&outer), "hook failed: exit status 1 (pod web)");
+    }
+
+    #[test]
+    fn an_api_error_is_no_debug_dump() {
+        let error = kube::Error::Api(Box::new(kube::core::Status::failure("denied", "Forbidden")));
+        assert_eq!(chain(&error), "denied: Forbidden");
     }
 }

@@ -59,6 +59,10 @@ pub const POD_SECURITY_ENFORCE_LABEL: &str = "pod-security.kubernetes.io/enforce
 pub const HELM_RESOURCE_POLICY: &str = "helm.sh/resource-policy";
 /// The value of [`HELM_RESOURCE_POLICY`] that keeps.
 pub const HELM_KEEP: &str = "keep";
+/// Annotation of an object: with `"true"`, it is recreated when an immutable field changes.
+pub const FORCE_REPLACE: &str = "kubepkg.dev/force-replace";
+/// Annotation of an object: kubepkg added its `helm.sh/resource-policy: keep`, and lifts it for a requested deletion.
+pub const ADDED_KEEP: &str = "kubepkg.dev/added-keep";
 
 /// Finalizer on a Package: what it installed is removed first.
 pub const CLEANUP_FINALIZER: &str = "kubepkg.dev/cleanup";

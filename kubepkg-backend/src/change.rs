@@ -26,6 +26,9 @@ pub struct ObjectChange {
     pub fields: Vec<FieldChange>,
     /// What deserves attention: loss of data, or why the change would fail.
     pub warning: Option<String>,
+    /// The change would fail, as the warning explains.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub fails: bool,
 }
 
 /// What happens to an object.

@@ -16,6 +16,10 @@ pub(crate) const REVISION_LABEL: &str = "kubepkg.dev/revision";
 #[cfg(any(feature = "argo", feature = "flux", feature = "helm"))]
 pub(crate) const UID_LABEL: &str = "kubepkg.dev/package-uid";
 
+/// The label that tells operations with the same revision number apart, as after a lost history.
+#[cfg(any(feature = "argo", feature = "flux", feature = "helm"))]
+pub(crate) const CONTENT_LABEL: &str = "kubepkg.dev/content";
+
 /// One component to deliver.
 #[derive(Clone, PartialEq)]
 pub struct Component {
@@ -36,6 +40,21 @@ pub struct Component {
     pub adopt: bool,
     /// How many of its own revisions the backend keeps, at least.
     pub history: u32,
+}
+
+#[cfg(any(feature = "argo", feature = "flux", feature = "helm"))]
+impl Component {
+    /// The value of [`CONTENT_LABEL`]. The UID salts it, because the values may be secret.
+    pub(crate) fn content(&self, patches: &[kubepkg_api::settings::ObjectPatch]) -> String {
+        let mut content = serde_json::json!([
+            self.target.uid,
+            self.chart_digest.to_string(),
+            self.values,
+            patches
+        ]);
+        content.sort_all_objects();
+        format!("{:.16}", Digest::of(content.to_string().as_bytes()).hex())
+    }
 }
 
 /// Shows everything but the values, which may hold secrets and must not come into a log.

@@ -80,7 +80,7 @@ impl BackendError {
 /// A request of the Kubernetes client that failed.
 #[cfg(any(feature = "argo", feature = "flux", feature = "helm"))]
 pub(crate) fn request_failed(what: String, error: &kube::Error) -> BackendError {
-    let message = error.to_string();
+    let message = kubepkg_api::chain(error);
     match error {
         kube::Error::Api(status) if matches!(status.code, 400 | 403 | 422) => {
             BackendError::Refused { what, message }

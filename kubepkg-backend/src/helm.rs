@@ -15,14 +15,20 @@ mod chart;
 mod compose;
 mod crds;
 mod custody;
+mod delegated;
 mod diff;
 mod drift;
+mod evidence;
 mod fields;
+mod handover;
 mod inspect;
+mod leftovers;
+mod live;
 mod marks;
 mod mask;
 mod namespaces;
 mod next;
+mod obstacles;
 mod outcome;
 mod patches;
 mod protection;
@@ -32,6 +38,7 @@ mod records;
 mod running;
 mod schema;
 mod search;
+mod volumes;
 #[cfg(feature = "werf")]
 pub mod werf;
 
@@ -153,7 +160,7 @@ impl HelmBackend {
         running.take_if(|running| rollout.skip_delete_hooks && running.runs_delete_hooks());
         if running
             .as_ref()
-            .is_some_and(|running| running.is_for(&intent))
+            .is_some_and(|running| running.is_for(rollout, &intent))
         {
             return self.advance(rollout, target, running).await;
         }
@@ -195,7 +202,8 @@ impl HelmBackend {
         let target = intent.target();
         let Placement { namespace, release } = &target.placement;
         let removes = matches!(intent, Intent::Uninstall(_));
-        match next(heads, intent, self.clock.now()) {
+        let has_content = self.has_content(rollout, intent, heads).await?;
+        match next(heads, intent, has_content, self.clock.now()) {
             Next::Begin if removes && !rollout.standalone && is_uninstalled(heads) => {
                 Ok(Some(Outcome::Gone))
             }
@@ -247,7 +255,7 @@ impl HelmBackend {
             // A recorded plan includes its hooks, so skipping them takes a new one.
             Next::Resume if !(removes && rollout.skip_delete_hooks) => {
                 let operation = self.resumed(rollout, intent, heads).await?;
-                *running = Some(Running::new(operation, intent));
+                *running = Some(Running::new(operation, rollout, intent));
                 self.advance(rollout, target, running).await.map(Some)
             }
             Next::Resume | Next::Begin => {
@@ -255,7 +263,7 @@ impl HelmBackend {
                     Begun::Operation(operation) => *operation,
                     Begun::Settled(outcome) => return Ok(Some(outcome)),
                 };
-                *running = Some(Running::new(operation, intent));
+                *running = Some(Running::new(operation, rollout, intent));
                 self.advance(rollout, target, running).await.map(Some)
             }
         }
@@ -306,11 +314,23 @@ impl HelmBackend {
             return Ok(outcome);
         }
         // The release is handed back even if it is unhealthy; it may have been before.
-        let labels = [keys::PACKAGE_LABEL, marks::REVISION_LABEL, marks::UID_LABEL]
-            .map(|key| (key, json!(before.labels.get(key))));
-        self.records
-            .label_newest(&target.placement, Value::from_iter(labels))
-            .await?;
+        let mut restored = vec![
+            keys::PACKAGE_LABEL,
+            marks::REVISION_LABEL,
+            marks::UID_LABEL,
+            marks::CONTENT_LABEL,
+            marks::VERSION_LABEL,
+        ];
+        restored.extend(
+            marks::package_revision(before)
+                .is_none()
+                .then_some(marks::RECORD_LABEL),
+        );
+        let labels: Value = restored
+            .into_iter()
+            .map(|key| (key, json!(before.labels.get(key))))
+            .collect();
+        self.records.label_newest(&target.placement, labels).await?;
         Ok(Outcome::Gone)
     }
 
@@ -327,6 +347,7 @@ impl HelmBackend {
                 "no operation is in progress".to_owned(),
             ));
         };
+        operation.set_timeout(target.timeout);
         let driven = running::drive(operation, &rollout.secrets).await;
         self.namespaces.note(
             &target.placement.namespace,
@@ -441,11 +462,11 @@ impl Backend for HelmBackend {
     }
 
     async fn prune(&self, request: PruneRequest<'_>) -> Result<Pruned, BackendError> {
-        prune::prune(&self.records, request.rollout).await
+        prune::prune(&self.records, request.rollout, self.clock.now()).await
     }
 
     async fn status(&self, request: ReleaseRequest<'_>) -> Result<ReleaseState, BackendError> {
-        Ok(self.state(request.package, request.placement).await?.into())
+        self.release_state(request.package, request.placement).await
     }
 
     async fn changed(&self, request: ReleaseRequest<'_>) {
@@ -485,17 +506,12 @@ impl Backend for HelmBackend {
     }
 
     async fn crds(&self, request: CrdRequest<'_>) -> Result<Crds, BackendError> {
-        let written = match request.source {
-            CrdSource::Chart(request) => self.rendered_crds(request.component).await?,
-            CrdSource::Record(placement, revision) => {
-                let manifest = self.records.manifest(placement, revision).await?;
-                self.crds_in(placement, &manifest, true).await?
+        match request.source {
+            CrdSource::Chart(request) => {
+                self.rendered_crds(request.rollout, request.component).await
             }
-        };
-        Ok(Crds {
-            written,
-            ..Crds::default()
-        })
+            CrdSource::Record(placement, to) => self.restored_crds(placement, to).await,
+        }
     }
 }
 

@@ -6,6 +6,8 @@ mod compat;
 mod component;
 #[cfg(feature = "conformance")]
 pub mod conformance;
+#[cfg(feature = "helm")]
+pub mod diagnosis;
 mod error;
 #[cfg(feature = "gitops")]
 pub mod gitops;

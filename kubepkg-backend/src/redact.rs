@@ -5,10 +5,21 @@ use std::fmt;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+#[cfg(feature = "helm")]
+use kubepkg_api::Digest;
 use serde_json::{Map, Value};
 
 /// Shorter values, such as `1`, occur in every message.
 const MIN_LENGTH: usize = 4;
+
+/// The shortest word of a secret that is masked by itself, if it mixes letters and digits.
+const MIN_WORD_LENGTH: usize = 6;
+
+/// A short name for a place in the values.
+#[cfg(feature = "helm")]
+fn place(pointer: &str) -> String {
+    format!("{:.6}", Digest::of(pointer.as_bytes()).hex())
+}
 
 /// Knows the secret values of a package.
 #[derive(Clone, Default, PartialEq, Eq)]
@@ -41,6 +52,48 @@ impl Redactor {
         }
     }
 
+    /// Names the places of the secret values, without revealing the values.
+    #[cfg(feature = "helm")]
+    pub(crate) fn places(&self) -> Vec<String> {
+        self.pointers.iter().map(|pointer| place(pointer)).collect()
+    }
+
+    /// Treats as secret the values for whose JSON pointer and place `was_secret` holds.
+    #[cfg(feature = "helm")]
+    pub(crate) fn add_where(&mut self, values: &Value, was_secret: impl Fn(&str, &str) -> bool) {
+        let mut all = Self::default();
+        all.add_at("", values);
+        for pointer in all
+            .pointers
+            .iter()
+            .filter(|pointer| was_secret(pointer, &place(pointer)))
+        {
+            self.add_at(pointer, values.pointer(pointer).unwrap_or(&Value::Null));
+        }
+    }
+
+    /// The quotations in `text` that are part of a secret. Parsers quote the token at which they fail, or its start.
+    fn quoted_parts<'a>(&self, text: &'a str) -> Vec<(usize, &'a str)> {
+        let quotes: Vec<usize> = text
+            .match_indices(['"', '\'', '`'])
+            .map(|(at, _)| at)
+            .collect();
+        let parts = quotes
+            .iter()
+            .zip(quotes.iter().skip(1))
+            .map(|(open, close)| {
+                (
+                    open + 1,
+                    text[open + 1..*close].trim_end_matches(['.', '\\']),
+                )
+            });
+        parts
+            .filter(|(_, part)| {
+                part.len() >= MIN_LENGTH && self.forms.iter().any(|form| form.contains(part))
+            })
+            .collect()
+    }
+
     fn add_at(&mut self, pointer: &str, value: &Value) {
         let text = match value {
             Value::Object(fields) => {
@@ -61,6 +114,12 @@ impl Redactor {
             Value::Null | Value::Bool(_) => return,
         };
         self.pointers.insert(pointer.to_owned());
+        let words = text.split(|c: char| !c.is_alphanumeric()).filter(|word| {
+            word.len() >= MIN_WORD_LENGTH
+                && word.contains(char::is_numeric)
+                && word.contains(char::is_alphabetic)
+        });
+        self.forms.extend(words.map(str::to_owned));
         for part in text
             .lines()
             .map(str::trim)
@@ -92,7 +151,8 @@ impl Redactor {
             .iter()
             .map(String::as_str)
             .chain([Self::MASK])
-            .flat_map(|form| text.match_indices(form));
+            .flat_map(|form| text.match_indices(form))
+            .chain(self.quoted_parts(text));
         let ranges: BTreeSet<(usize, usize)> = found
             .map(|(start, form)| (start, start + form.len()))
             .collect();
@@ -135,6 +195,36 @@ mod tests {
                 "é (secret) public 1",
                 "{text}"
             );
+        }
+    }
+
+    #[test]
+    fn masks_the_parts_of_a_secret_that_parsers_quote() {
+        let mut secrets = Redactor::default();
+        secrets.add(
+            json!({"a": "*plumtree", "b": "x,Pear4711", "c": "cluster.local"})
+                .as_object()
+                .unwrap(),
+        );
+        for (text, masked) in [
+            (
+                "unknown anchor 'plumtree' referenced",
+                "unknown anchor '(secret)' referenced",
+            ),
+            (
+                "cannot unmarshal `*plumtr...`",
+                "cannot unmarshal `(secret)...`",
+            ),
+            (
+                ".data.Pear4711: not declared",
+                ".data.(secret): not declared",
+            ),
+            (
+                "the cluster has no 'widgets'",
+                "the cluster has no 'widgets'",
+            ),
+        ] {
+            assert_eq!(secrets.redact(text), masked);
         }
     }
 }

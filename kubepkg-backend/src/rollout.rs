@@ -69,6 +69,15 @@ pub struct Rollout {
 }
 
 impl Rollout {
+    #[cfg(feature = "helm")]
+    pub(crate) fn api_group(&self) -> &str {
+        if self.group.is_empty() {
+            "kubepkg.dev"
+        } else {
+            &self.group
+        }
+    }
+
     /// The context of a release that is managed by itself.
     pub fn standalone(target: &Target) -> Self {
         Self {

@@ -20,6 +20,9 @@ use crate::tree::{MAX_DEPTH, Node};
 /// Components inspected at once.
 const CONCURRENCY: usize = 4;
 
+/// The state of a pre-upgrade hook without a release.
+const NOT_RUNNING: &str = "is not running";
+
 impl Cluster {
     /// The status tree of a package. Whatever cannot be read, such as a release for lack of permission, is reported
     /// in its node.
@@ -207,7 +210,7 @@ fn redact(nodes: &mut [Node], secrets: &Redactor) {
     }
 }
 
-/// `None` for a disabled component, and for a pre-upgrade hook that is not running.
+/// `None` for a disabled component, and for a pre-upgrade hook that is not running and has not just failed.
 async fn component(helm: &Helm, package: &Package, component: &Component) -> Option<Node> {
     component
         .install
@@ -225,13 +228,14 @@ async fn component(helm: &Helm, package: &Package, component: &Component) -> Opt
     } else {
         &own.release_name
     };
-    let (ready, state, children) = match release(helm, namespace, name, is_ready(package)).await {
+    let (ready, state, mut children) = match release(helm, namespace, name, is_ready(package)).await
+    {
         Ok(Some((status, children))) => (
             Some(status == ReleaseStatus::Deployed && children.is_empty()),
             format!("is {status}"),
             children,
         ),
-        Ok(None) if component.is_hook() => return None,
+        Ok(None) if component.is_hook() => (None, NOT_RUNNING.to_owned(), Vec::new()),
         Ok(None) => (None, "has no Helm record".to_owned(), Vec::new()),
         Err(error) => (
             None,
@@ -239,6 +243,22 @@ async fn component(helm: &Helm, package: &Package, component: &Component) -> Opt
             Vec::new(),
         ),
     };
+    let history = package.status.iter().flat_map(|status| &status.history);
+    if !is_ready(package)
+        && let Some(newest) = history
+            .filter_map(|entry| u64::try_from(entry.revision).ok())
+            .max()
+    {
+        let placement = kubepkg_backend::Placement {
+            namespace: namespace.to_owned(),
+            release: name.to_owned(),
+        };
+        children
+            .extend(pod::recorded(helm.cluster().client(), &placement, newest, &children).await);
+    }
+    if state == NOT_RUNNING && children.is_empty() {
+        return None;
+    }
     Some(Node {
         children,
         ..Node::new(

@@ -18,6 +18,7 @@ mod unchanged;
 use crate::cluster::{Answer, ApiError, Call, Cluster, ObjectId, ResourceKind, Sighting, Verb};
 use crate::guard::{self, Foreign};
 use crate::objects::ManifestObject;
+use crate::release::ApplyMethod;
 use serde_json::{Value, json};
 use std::time::Duration;
 
@@ -125,6 +126,11 @@ impl ApplyError {
                 false
             }
         }
+    }
+
+    /// True when the server found the result of a patch invalid.
+    pub(crate) fn is_invalid(&self) -> bool {
+        matches!(self, Self::Refused { source, .. } | Self::Patch { source, .. } if source.code() == Some(422))
     }
 
     /// True when the path itself was not found: the kind is not served yet.
@@ -450,13 +456,49 @@ impl Writer<'_> {
         }))
     }
 
-    /// The object as an apply would leave it; nothing is written.
-    pub(crate) async fn try_apply(
+    /// Tries a three-way patch, which unlike an apply can remove fields that this manager does not own alone.
+    pub(crate) async fn patch_without_alternatives(
         &self,
         target: &Target<'_>,
         owner: Owner<'_>,
+        existing: Existing,
+        original: Option<&ManifestObject>,
+        dry_run: bool,
+    ) -> Result<Option<Value>, ApplyError> {
+        let Some(live) = self.read(target).await? else {
+            return Ok(None);
+        };
+        let mut object = target.object.clone();
+        converge::clear_alternatives("", &mut object.value, &live);
+        let cleared = Target {
+            object: &object,
+            ..target.clone()
+        };
+        match self
+            .write_as_client(&cleared, owner, existing, original, dry_run)
+            .await
+        {
+            Err(error) if error.is_transient() => Err(error),
+            patched => Ok(patched.ok().map(|answer| answer.body)),
+        }
+    }
+
+    /// The object as a write would leave it; nothing is written.
+    pub(crate) async fn dry_run(
+        &self,
+        target: &Target<'_>,
+        owner: Owner<'_>,
+        method: &ApplyMethod,
+        original: Option<&ManifestObject>,
         force: bool,
     ) -> Result<Value, ApplyError> {
+        if *method != ApplyMethod::ServerSide {
+            let existing = original.map_or(Existing::Take, |_| Existing::Ours);
+            return Ok(self
+                .write_as_client(target, owner, existing, original, true)
+                .await?
+                .body);
+        }
         let query = [
             ("fieldManager", self.field_manager),
             ("fieldValidation", "Strict"),

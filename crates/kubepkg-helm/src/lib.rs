@@ -92,7 +92,7 @@ pub use clock::{Clock, SystemClock};
 #[cfg(feature = "cluster")]
 pub use cluster::{ApiError, Changes, Cluster, ClusterLookup, Discovery, ObjectId, ResourceKind};
 #[cfg(feature = "cluster")]
-pub use custodian::{Admission, Custodian};
+pub use custodian::{Admission, Custodian, ObjectWrite};
 #[cfg(feature = "cluster")]
 pub use guard::{
     Foreign, MANAGED_BY, MANAGED_BY_LABEL, Mismatch, RELEASE_NAME_ANNOTATION,

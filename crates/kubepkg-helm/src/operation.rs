@@ -234,6 +234,11 @@ impl Operation {
         &self.progress
     }
 
+    /// Changes how long the operation may take, counted from its start.
+    pub fn set_timeout(&mut self, timeout: Duration) {
+        self.progress.deadline = crate::progress::deadline(self.progress.started_at, timeout);
+    }
+
     /// Performs the next step, or looks once at what is awaited.
     ///
     /// A failure of the operation itself is an [`Outcome`], not an error; it is in the record by then.
@@ -266,7 +271,7 @@ impl Operation {
             Ok(Done::NotYet(not_ready)) => {
                 if self.is_late() {
                     let failure = Failure::timeout(not_ready, step_is_removal(&step));
-                    let mut failure = self.word(&step, failure);
+                    let mut failure = self.describe(&step, failure).await;
                     if let Step::AwaitHook(index) = step {
                         // What is deleted now can't be asked later.
                         self.explain(&mut failure.objects).await;
@@ -294,11 +299,11 @@ impl Operation {
                 } else {
                     Failure::timeout(std::mem::take(&mut self.awaited), step_is_removal(&step))
                 };
-                let failure = self.word(&step, failure);
+                let failure = self.describe(&step, failure).await;
                 self.finish_failed(failure).await
             }
             Err(StepError::Failed(failure)) => {
-                let failure = self.word(&step, failure);
+                let failure = self.describe(&step, failure).await;
                 self.hook_failed(&step).await;
                 self.finish_failed(failure).await
             }
@@ -447,6 +452,18 @@ impl Operation {
         }
     }
 
+    /// Completes the message of a failure, while the objects that caused it still exist.
+    async fn describe(&self, step: &Step, failure: Failure) -> Failure {
+        let mut failure = self.word(step, failure);
+        if let Some(custodian) = self.helm.custodian() {
+            let objects: Vec<_> = failure.objects.iter().map(ObjectStatus::id).collect();
+            for line in custodian.explain(&self.release, &objects).await {
+                failure.message.extend(["\n", &line]);
+            }
+        }
+        failure
+    }
+
     /// Puts Helm's words around the failure of a hook.
     fn word(&self, step: &Step, mut failure: Failure) -> Failure {
         let hook = match step {
@@ -482,7 +499,10 @@ fn is_record_step(step: &Step) -> bool {
 }
 
 fn step_is_removal(step: &Step) -> bool {
-    matches!(step, Step::AwaitGone | Step::AwaitOldHookGone(_))
+    matches!(
+        step,
+        Step::Delete(..) | Step::AwaitGone | Step::AwaitOldHookGone(_)
+    )
 }
 
 /// A quarter of a second, doubling up to five seconds.

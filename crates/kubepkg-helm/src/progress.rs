@@ -108,6 +108,11 @@ pub struct Progress {
     pub(crate) settings: Settings,
 }
 
+pub(crate) fn deadline(started_at: Timestamp, timeout: std::time::Duration) -> Timestamp {
+    let timeout = jiff::SignedDuration::try_from(timeout).unwrap_or(jiff::SignedDuration::MAX);
+    started_at.checked_add(timeout).unwrap_or(Timestamp::MAX)
+}
+
 impl Progress {
     pub(crate) fn new(
         operation: OperationKind,
@@ -115,8 +120,7 @@ impl Progress {
         timeout: std::time::Duration,
         settings: Settings,
     ) -> Self {
-        let timeout = jiff::SignedDuration::try_from(timeout).unwrap_or(jiff::SignedDuration::MAX);
-        let deadline = started_at.checked_add(timeout).unwrap_or(Timestamp::MAX);
+        let deadline = deadline(started_at, timeout);
         Self {
             form: FORM,
             operation,
@@ -135,6 +139,11 @@ impl Progress {
         serde_json::from_str::<Self>(text)
             .ok()
             .filter(|progress| progress.form <= FORM)
+    }
+
+    /// Whether the operation takes over objects that belong to others.
+    pub fn takes_ownership(&self) -> bool {
+        self.settings.take_ownership
     }
 
     pub(crate) fn to_text(&self) -> String {

@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::apply::{ApplyError, Existing, Owner, Target, converge};
 use crate::helm::Helm;
 use crate::objects::ManifestObject;
-use crate::release::{ApplyMethod, Release};
+use crate::release::Release;
 use crate::{TemplatePlace, guard};
 
 fn manifest_object(value: &Value) -> ManifestObject {
@@ -63,30 +63,26 @@ impl Helm {
         object: &Value,
         original: Option<&Value>,
     ) -> Result<Value, ApplyError> {
-        let (writer, owner, mut wanted) = (self.writer(), owner(release), manifest_object(object));
+        let (writer, owner, wanted) = (self.writer(), owner(release), manifest_object(object));
         let original = original.map(manifest_object);
         let existing = original.as_ref().map_or(Existing::Take, |_| Existing::Ours);
 
         let target = Target::resolve(self.cluster(), &wanted, &release.namespace).await?;
-        let mut after = if release.apply_method == ApplyMethod::ServerSide {
-            writer.try_apply(&target, owner, true).await
-        } else {
-            writer
-                .write_as_client(&target, owner, existing, original.as_ref(), true)
-                .await
-                .map(|answer| answer.body)
-        };
-        if let Err(ApplyError::Refused { source, .. } | ApplyError::Patch { source, .. }) = &after
-            && source.code() == Some(422)
-            && let Some(live) = writer.read(&target).await?
+        let mut after = writer
+            .dry_run(
+                &target,
+                owner,
+                &release.apply_method,
+                original.as_ref(),
+                true,
+            )
+            .await;
+        if after.as_ref().is_err_and(ApplyError::is_invalid)
+            && let Some(patched) = writer
+                .patch_without_alternatives(&target, owner, existing, original.as_ref(), true)
+                .await?
         {
-            let resource = target.resource;
-            converge::clear_alternatives("", &mut wanted.value, &live);
-            let cleared = Target::at(&wanted, resource, &release.namespace);
-            let patched = writer
-                .write_as_client(&cleared, owner, existing, original.as_ref(), true)
-                .await;
-            after = patched.map(|answer| answer.body).or(after);
+            after = Ok(patched);
         }
         let mut after = after?;
         if let Some(original) =

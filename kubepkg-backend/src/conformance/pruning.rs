@@ -3,7 +3,7 @@
 use k8s_openapi::api::core::v1::PersistentVolumeClaim;
 use kubepkg_api::Digest;
 
-use super::{NAME, Suite, Violation, apply, violation};
+use super::{NAME, Suite, Violation, apply, rollout, violation};
 use crate::v2::Backend;
 use crate::{Feature, Outcome};
 
@@ -53,6 +53,12 @@ impl Suite {
         let dropped = self.component(digest, 13, "volumes");
         self.deliver(backend, &dropped).await?;
         require!("keep_volumes must keep a claim that is no longer rendered", self.claim().await?, found if *found == uid);
+        // Neither the status nor the revisions since the baseline mention the claim.
+        let later = crate::Rollout {
+            baseline: 13,
+            ..rollout(&dropped.target)
+        };
+        require!("prune must list a retained claim", self.prune(backend, &later).await?, pruned if pruned.retained.len() == 1);
         self.check_removal(backend, 14).await?;
         require!(
             "a removal without keep_volumes must delete a retained claim",

@@ -210,15 +210,15 @@ impl Backend for ArgoBackend {
         let application = match live {
             Some(live) if owned::is_terminating(&live) => return Ok(owned::deleting(&live)),
             // Argo CD overwrites a termination that arrives while a sync attempt is failing.
-            Some(mut live) if owned::is_for(&live, target) && syncs_earlier_spec(&live) => {
+            Some(mut live) if owned::delivers(&live, component) && syncs_earlier_spec(&live) => {
                 restart_sync(&mut live);
                 self.handoff.write(APPLICATION, &live).await?
             }
-            Some(mut live) if owned::is_for(&live, target) && needs_refresh(&live) => {
+            Some(mut live) if owned::delivers(&live, component) && needs_refresh(&live) => {
                 live["metadata"]["annotations"][REFRESH] = "normal".into();
                 self.handoff.write(APPLICATION, &live).await?
             }
-            Some(live) if owned::is_for(&live, target) => live,
+            Some(live) if owned::delivers(&live, component) => live,
             live => self.hand_over(component, live.as_ref()).await?,
         };
         Ok(owned::outcome(&application, progress(&application), target))

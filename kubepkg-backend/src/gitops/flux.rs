@@ -239,7 +239,7 @@ impl Backend for FluxBackend {
         if owned::is_terminating(&live) {
             return Ok(owned::deleting(&live));
         }
-        if !owned::is_for(&live, target) {
+        if !owned::delivers(&live, component) {
             return self.hand_over(rollout, component, Some(&live)).await;
         }
         let progress = progress(&live);

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use kubepkg_api::keys;
 use serde_json::Value;
 
-use crate::component::{REVISION_LABEL, UID_LABEL};
+use crate::component::{CONTENT_LABEL, REVISION_LABEL, UID_LABEL};
 use crate::{BackendError, Component, Outcome, Phase, Placement, Record, Rollout, State, Target};
 
 /// `NAMESPACE/RELEASE`.
@@ -61,6 +61,12 @@ fn revision(object: &Value) -> Option<u64> {
 
 pub(super) fn is_for(object: &Value, target: &Target) -> bool {
     revision(object) == Some(target.revision) && label(object, UID_LABEL) == Some(&target.uid)
+}
+
+/// Whether the object was written for this revision, with this chart and these values.
+pub(super) fn delivers(object: &Value, component: &Component) -> bool {
+    is_for(object, &component.target)
+        && label(object, CONTENT_LABEL).is_none_or(|content| content == component.content(&[]))
 }
 
 pub(super) fn is_terminating(object: &Value) -> bool {
@@ -123,6 +129,7 @@ pub(super) fn updated(live: Option<&Value>, wanted: &Value, component: &Componen
     metadata["labels"][keys::PACKAGE_LABEL] = target.package.as_str().into();
     metadata["labels"][UID_LABEL] = target.uid.as_str().into();
     metadata["labels"][REVISION_LABEL] = target.revision.to_string().into();
+    metadata["labels"][CONTENT_LABEL] = component.content(&[]).into();
     metadata["annotations"][PLACEMENT] = target.placement.to_string().into();
     metadata["annotations"][STARTED] = Timestamp::now().to_string().into();
     if component.adopt && live.and_then(owner).is_none() {

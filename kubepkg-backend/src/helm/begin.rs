@@ -3,7 +3,7 @@
 //! Upgrades and rollbacks take fields back from other field managers, so that the chart's values win; installs do so
 //! only when they adopt. Before an operation lets go of CRDs they are marked to be kept.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use kubepkg_api::keys;
@@ -45,21 +45,35 @@ impl HelmBackend {
             }
             deletions = Deletions::Except(wanted);
         }
-        let deployed = heads
-            .iter()
-            .rfind(|head| head.status == ReleaseStatus::Deployed);
+        let unfinished = heads.last().filter(|_| matches!(intent, Intent::Resume(_)));
+        let restores = match (intent, unfinished) {
+            (Intent::Rollback { to, .. }, _) => Some(*to),
+            (_, Some(head)) if head.status == ReleaseStatus::PendingRollback => Some(
+                self.records
+                    .release(head)
+                    .await?
+                    .info
+                    .rollback_revision
+                    .into(),
+            ),
+            _ => None,
+        };
         Ok(Arc::new(Custody {
             records: self.records.clone(),
             rollout: rollout.clone(),
-            placement: intent.target().placement.clone(),
+            target: intent.target().clone(),
+            history: heads
+                .iter()
+                .filter(|head| !head.status.is_pending())
+                .cloned()
+                .collect(),
+            restores,
             deletions,
-            adopts: intent.adopts(),
-            reinstalls: deployed.is_none()
-                && heads
-                    .iter()
-                    .any(|head| head.status == ReleaseStatus::Failed),
-            incomplete: deployed
-                .is_some_and(|head| head.labels.contains_key(marks::INCOMPLETE_LABEL)),
+            adopts: intent.adopts()
+                || unfinished
+                    .and_then(RecordHead::operation)
+                    .is_some_and(|progress| progress.takes_ownership()),
+            examined: tokio::sync::Mutex::default(),
             siblings: tokio::sync::Mutex::default(),
         }))
     }
@@ -97,7 +111,7 @@ impl HelmBackend {
                     && reads_cluster(&chart);
                 begun
             }
-            Intent::Rollback { to, .. } => begin_rollback(&helm, target, *to).await,
+            Intent::Rollback { to, .. } => begin_rollback(&helm, rollout, target, heads, *to).await,
             Intent::Resume(_) => return Ok(Begun::Settled(Outcome::Gone)),
             Intent::Uninstall(_) => {
                 let skip_hooks =
@@ -109,6 +123,12 @@ impl HelmBackend {
             Ok(operation) => {
                 self.protect(intent, heads, &operation).await?;
                 self.trim_failed_installs(intent, heads).await?;
+                if !matches!(intent, Intent::Uninstall(_)) {
+                    custody
+                        .obstacles(operation.release())
+                        .remove_gates(false)
+                        .await?;
+                }
                 Ok(Begun::Operation(Box::new(operation)))
             }
             Err(error) => {
@@ -130,16 +150,23 @@ impl HelmBackend {
         let rollout = &custody.rollout;
         let Some(last) = heads
             .last()
-            .filter(|_| !rollout.removal || rollout.keep_adopted)
+            .filter(|_| !rollout.removal || rollout.keep_adopted || rollout.keep_volumes)
         else {
             return Ok(false);
         };
         for object in self.records.object_ids(last).await? {
+            if !rollout.related.is_empty()
+                && last.labels.contains_key(marks::INCOMPLETE_LABEL)
+                && let Some(live) = self.records.read(&object).await?
+                && marks::holder(&live).as_ref() != Some(&custody.target.placement)
+            {
+                return Ok(true);
+            }
             if !protection::is_container(&object)
                 && custody
                     .spares(&object)
                     .await
-                    .map_err(|error| problem(&custody.placement, error.into()))?
+                    .map_err(|error| problem(&custody.target.placement, error.into()))?
             {
                 return Ok(true);
             }
@@ -199,7 +226,7 @@ impl HelmBackend {
     }
 }
 
-fn max_history(component: &Component) -> usize {
+pub(super) fn max_history(component: &Component) -> usize {
     usize::try_from(component.history.max(1)).unwrap_or(usize::MAX)
 }
 
@@ -248,8 +275,17 @@ async fn begin_apply(
     if rollout.wait_for_jobs {
         options.wait = Wait::ReadyWithJobs;
     }
+    let mut labels = component.labels.clone();
+    labels.extend(marks::provenance(
+        rollout,
+        heads,
+        component.content(&rollout.patches),
+        options.crds == Some(CrdPolicy::CreateReplace),
+    ));
+    labels.extend(marks::secret_labels(&rollout.secrets));
     if !needs_install(heads) {
-        options.labels = marks::inheriting(marks::labels(target, &component.labels, heads.last()));
+        marks::disinherit(&mut labels, heads.last());
+        options.labels = marks::inheriting(marks::labels(target, &labels, heads.last()));
         return helm
             .begin_upgrade(UpgradeRequest {
                 name,
@@ -260,7 +296,7 @@ async fn begin_apply(
             })
             .await;
     }
-    options.labels = marks::labels(target, &component.labels, None);
+    options.labels = marks::labels(target, &labels, None);
     // A failed install is repeated over what it left, so that its volumes stay and its install hooks run.
     options.replace = true;
     options.create_namespace = (!has_namespace).then(|| NamespaceSpec {
@@ -283,16 +319,24 @@ async fn begin_apply(
 
 async fn begin_rollback(
     helm: &Helm,
+    rollout: &Rollout,
     target: &Target,
+    heads: &[RecordHead],
     to: u64,
 ) -> Result<Operation, OperationError> {
+    let labels = marks::provenance(
+        rollout,
+        heads,
+        format!("{}{to}", marks::ROLLBACK),
+        marks::restores_crds(heads, to),
+    );
     let Placement { namespace, release } = target.placement.clone();
     let request = RollbackRequest {
         name: release,
         namespace,
         to: Some(u32::try_from(to).unwrap_or(u32::MAX)),
         options: ReleaseOptions {
-            labels: marks::inheriting(marks::labels(target, &BTreeMap::new(), None)),
+            labels: marks::inheriting(marks::labels(target, &labels, None)),
             force_conflicts: true,
             max_history: 0,
             ..release_options(target)

@@ -59,10 +59,13 @@ pub(super) async fn keep(
         }
         let patch = ObjectMeta {
             annotations: Some(
-                [(
-                    keys::HELM_RESOURCE_POLICY.to_owned(),
-                    keys::HELM_KEEP.to_owned(),
-                )]
+                [
+                    (
+                        keys::HELM_RESOURCE_POLICY.to_owned(),
+                        keys::HELM_KEEP.to_owned(),
+                    ),
+                    (keys::ADDED_KEEP.to_owned(), "true".to_owned()),
+                ]
                 .into(),
             ),
             resource_version: live.metadata.resource_version.clone(),
@@ -97,7 +100,8 @@ fn ours(live: &PartialObjectMeta<CustomResourceDefinition>, placement: &Placemen
 }
 
 fn kept(live: &PartialObjectMeta<CustomResourceDefinition>) -> bool {
-    annotation(live, keys::HELM_RESOURCE_POLICY) == Some(keys::HELM_KEEP)
+    annotation(live, keys::HELM_RESOURCE_POLICY)
+        .is_some_and(|policy| policy.trim().eq_ignore_ascii_case(keys::HELM_KEEP))
 }
 
 /// Whether the chart of a release may have a CRD in `crds/`. Records omit subcharts, so any subchart might.

@@ -4,18 +4,22 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use kubepkg_helm::{
-    ApplyError, ApplyMethod, CrdPolicy, HOOK_ANNOTATION, ObjectId, Release, ReleaseStatus, Rendered,
+    ApplyError, ApplyMethod, CrdPolicy, HOOK_ANNOTATION, ObjectId, ObjectWrite, Release,
+    ReleaseStatus, Rendered,
 };
 use serde_json::Value;
 
 use super::begin::crd_policy;
+use super::leftovers::{self, Leftover};
 use super::mask::{Generated, masked};
 use super::next::needs_install;
-use super::outcome::{api_failed, is_immutable, problem};
+use super::outcome::{as_api_error, is_immutable, problem};
 use super::protection::{self, CRD, NAMESPACE};
 use super::search::{CONCURRENCY, is_built_in};
-use super::{HelmBackend, fields, marks};
-use crate::{BackendError, Component, ObjectAction, ObjectChange, Placement, Redactor, Rollout};
+use super::{HelmBackend, delegated, fields, handover, marks, prune, volumes};
+use crate::{
+    BackendError, Component, ObjectAction, ObjectChange, Placement, Redactor, Rollout, Target,
+};
 
 /// The diff of one package.
 struct Diff<'a> {
@@ -24,6 +28,8 @@ struct Diff<'a> {
     secrets: Redactor,
     /// The objects of the package's releases, as they were last applied.
     recorded: BTreeMap<ObjectId, Value>,
+    /// The package's objects that no record lists.
+    unrecorded: BTreeSet<ObjectId>,
     /// The objects that the package still has afterwards.
     staying: BTreeSet<ObjectId>,
 }
@@ -53,6 +59,7 @@ fn change(action: ObjectAction, id: &ObjectId, warning: Option<String>) -> Objec
         name,
         fields: Vec::new(),
         warning,
+        fails: false,
     }
 }
 
@@ -67,45 +74,193 @@ impl HelmBackend {
         rollout: &Rollout,
         components: &[(Rollout, Component)],
     ) -> Result<Vec<ObjectChange>, BackendError> {
-        let mut diff = Diff {
-            backend: self,
-            rollout,
-            secrets: rollout.secrets.clone(),
-            recorded: BTreeMap::new(),
-            staying: BTreeSet::new(),
-        };
-        let adopts = components.iter().any(|(_, component)| component.adopt);
-        for placement in rollout.wanted.union(&rollout.previous) {
-            diff.read_records(placement, adopts).await?;
-        }
+        let mut diff = Diff::load(self, rollout, components).await?;
         let mut changes = Vec::new();
         for (rollout, component) in components {
             changes.extend(Box::pin(diff.component(rollout, component)).await?);
         }
-        for id in diff.recorded.keys().filter(|id| !diff.staying.contains(id)) {
-            changes.extend(
-                diff.dropped(id)
-                    .await?
-                    .map(|change| masked(change, &diff.secrets, &Generated::default())),
-            );
-        }
+        changes.extend(diff.deletions().await?);
         Ok(changes)
+    }
+
+    /// What rolling each release back to the given revision of its own, and then pruning, would change.
+    ///
+    /// # Errors
+    /// [`BackendError::RevisionGone`], or the cluster cannot be read.
+    pub async fn diff_rollback(
+        &self,
+        rollout: &Rollout,
+        releases: &[(Target, u64)],
+    ) -> Result<Vec<ObjectChange>, BackendError> {
+        let mut rollout = rollout.clone();
+        rollout.done = &rollout.wanted
+            - &releases
+                .iter()
+                .map(|(target, _)| target.placement.clone())
+                .collect();
+        let mut diff = Diff::load(self, &rollout, &[]).await?;
+        let mut changes = Vec::new();
+        for (target, to) in releases {
+            changes.extend(Box::pin(diff.rollback(&target.placement, *to)).await?);
+        }
+        changes.extend(diff.deletions().await?);
+        Ok(changes)
+    }
+
+    /// What removing a package would delete or keep, including its retained volumes and the claims that go with their
+    /// owners. Its releases are those of [`Rollout::previous`]. Hooks are not included.
+    ///
+    /// # Errors
+    /// The cluster cannot be read.
+    pub async fn removal(&self, rollout: &Rollout) -> Result<Vec<ObjectChange>, BackendError> {
+        let rollout = Rollout {
+            removal: true,
+            baseline: 0,
+            previous: &rollout.previous | &rollout.wanted,
+            wanted: BTreeSet::new(),
+            done: BTreeSet::new(),
+            ..rollout.clone()
+        };
+        let mut diff = Diff::load(self, &rollout, &[]).await?;
+        diff.unrecorded
+            .extend(prune::created_crds(&self.records, &rollout).await?);
+        diff.deletions().await
     }
 }
 
-impl Diff<'_> {
+impl<'a> Diff<'a> {
+    async fn load(
+        backend: &'a HelmBackend,
+        rollout: &'a Rollout,
+        components: &[(Rollout, Component)],
+    ) -> Result<Self, BackendError> {
+        let mut diff = Self {
+            backend,
+            rollout,
+            secrets: rollout.secrets.clone(),
+            recorded: BTreeMap::new(),
+            unrecorded: BTreeSet::new(),
+            staying: BTreeSet::new(),
+        };
+        let mut heads = Vec::new();
+        for placement in rollout.wanted.union(&rollout.previous) {
+            heads.extend(diff.read_records(placement, components).await?);
+        }
+        for kind in Leftover::ALL {
+            // A volume that stays retained is no change.
+            let stays = kind == Leftover::Retained && rollout.keep_volumes && !rollout.removal;
+            if !stays && kind.is_expected(rollout, &Vec::from_iter(&heads)) {
+                diff.unrecorded.extend(
+                    kind.find(&backend.records, rollout)
+                        .await?
+                        .into_iter()
+                        .map(|(id, _)| id),
+                );
+            }
+        }
+        Ok(diff)
+    }
+
+    async fn deletions(&self) -> Result<Vec<ObjectChange>, BackendError> {
+        let all: BTreeSet<_> = self
+            .recorded
+            .keys()
+            .chain(&self.unrecorded)
+            .filter(|id| !self.staying.contains(id))
+            .collect();
+        let mut changes = Vec::new();
+        for id in all {
+            changes.extend(self.dropped(id).await?);
+        }
+        Ok(changes
+            .into_iter()
+            .map(|change| masked(change, &self.secrets, &Generated::default()))
+            .collect())
+    }
+
+    /// Learns the secrets of a record. One from an older operator does not name them, so any value that is not
+    /// among the `new` ones counts.
+    fn add_secrets(&mut self, release: &Release, new: Option<&Component>) {
+        marks::add_secrets(&mut self.secrets, release);
+        if let Some(new) = new
+            && release.labels.contains_key(marks::UID_LABEL)
+            && !release.labels.contains_key(marks::CONTENT_LABEL)
+        {
+            let new = Value::Object(new.values.clone());
+            self.secrets
+                .add_where(&release.config, |pointer, _| new.pointer(pointer).is_none());
+        }
+    }
+
+    async fn rollback(
+        &mut self,
+        placement: &Placement,
+        to: u64,
+    ) -> Result<Vec<ObjectChange>, BackendError> {
+        let records = &self.backend.records;
+        let release =
+            records
+                .revision(placement, to)
+                .await?
+                .ok_or_else(|| BackendError::RevisionGone {
+                    placement: placement.clone(),
+                    revision: to,
+                })?;
+        self.add_secrets(&release, None);
+        let write = |id, wanted, policy| Write {
+            id,
+            wanted,
+            generated: Generated::default(),
+            policy,
+        };
+        let mut writes = Vec::new();
+        if marks::restores_crds(&records.heads(placement).await?, to) {
+            for file in release.chart().unwrap_or_default().crds() {
+                let crds = records
+                    .parse(placement, &String::from_utf8_lossy(&file.data))
+                    .await?;
+                writes.extend(
+                    crds.into_iter()
+                        .map(|(id, crd)| write(id, crd, Some(CrdPolicy::CreateReplace))),
+                );
+            }
+        }
+        let objects = records.parse(placement, &release.manifest).await?;
+        writes.extend(
+            objects
+                .into_iter()
+                .map(|(id, object)| write(id, release.as_applied(object), None)),
+        );
+        for write in &mut writes {
+            if write.id.is(CRD) && self.rollout.spared_crds.contains(&write.id.name) {
+                write.policy = Some(CrdPolicy::Skip);
+            }
+        }
+        let info = kubepkg_helm::Info {
+            rollback_revision: release.revision,
+            ..release.info.clone()
+        };
+        self.try_all(placement, &Release { info, ..release }, &writes, false)
+            .await
+    }
+
     async fn read_records(
         &mut self,
         placement: &Placement,
-        adopts: bool,
-    ) -> Result<(), BackendError> {
+        components: &[(Rollout, Component)],
+    ) -> Result<Vec<kubepkg_helm::RecordHead>, BackendError> {
+        let adopts = components.iter().any(|(_, component)| component.adopt);
+        let new = components
+            .iter()
+            .map(|(_, component)| component)
+            .find(|component| component.target.placement == *placement);
         let records = &self.backend.records;
         let heads = records.heads(placement).await?;
         match heads
             .last()
             .and_then(|last| marks::foreign(last, &self.rollout.package))
         {
-            Some(_) if !self.rollout.wanted.contains(placement) => return Ok(()),
+            Some(_) if !self.rollout.wanted.contains(placement) => return Ok(Vec::new()),
             Some(why) if !adopts => {
                 return Err(BackendError::Foreign {
                     placement: placement.clone(),
@@ -121,7 +276,7 @@ impl Diff<'_> {
         });
         for head in &heads[pruned.unwrap_or(0)..] {
             let release = records.release(head).await?;
-            self.secrets.add_earlier(&release.config);
+            self.add_secrets(&release, new);
             for (id, object) in records.parse(placement, &release.manifest).await? {
                 if self.rollout.done.contains(placement) && Some(head) == heads.last() {
                     self.staying.insert(id.clone());
@@ -129,7 +284,7 @@ impl Diff<'_> {
                 self.recorded.insert(id, release.as_applied(object));
             }
         }
-        Ok(())
+        Ok(heads)
     }
 
     async fn component(
@@ -159,6 +314,7 @@ impl Diff<'_> {
             namespace: placement.namespace.clone(),
             apply_method,
             hooks,
+            manifest,
             ..Release::default()
         };
         let (policy, mut writes) = (Some(crd_policy(component, &heads)), Vec::new());
@@ -175,7 +331,7 @@ impl Diff<'_> {
             }));
         }
         let mut again = backend.records.parse(placement, &again).await?.into_iter();
-        for (id, object) in backend.records.parse(placement, &manifest).await? {
+        for (id, object) in backend.records.parse(placement, &release.manifest).await? {
             let (wanted, other) = (
                 release.as_applied(object),
                 again.next().map(|(_, other)| release.as_applied(other)),
@@ -187,13 +343,24 @@ impl Diff<'_> {
                 policy: None,
             });
         }
+        self.try_all(placement, &release, &writes, component.adopt)
+            .await
+    }
+
+    async fn try_all(
+        &mut self,
+        placement: &Placement,
+        release: &Release,
+        writes: &[Write],
+        adopts: bool,
+    ) -> Result<Vec<ObjectChange>, BackendError> {
         self.staying
             .extend(writes.iter().map(|write| write.id.clone()));
         self.staying
-            .extend(backend.records.hook_ids(placement, &release).await?);
+            .extend(self.backend.records.hook_ids(placement, release).await?);
         let trials: Vec<_> = writes
             .iter()
-            .map(|write| self.write(&release, write, component.adopt))
+            .map(|write| self.write(release, write, adopts))
             .collect();
         let changes: Result<Vec<_>, _> = stream::iter(trials)
             .buffered(CONCURRENCY)
@@ -231,6 +398,16 @@ impl Diff<'_> {
             return Ok(None);
         }
         let original = self.recorded.get(id);
+        let (records, write) = (
+            &self.backend.records,
+            ObjectWrite::new(release, id, wanted, original),
+        );
+        let wanted = &match &live {
+            Some(live) => delegated::adjusted(records, self.rollout, write, live)
+                .await
+                .map_err(|e| as_api_error(&e))?,
+            None => wanted.clone(),
+        };
         let after = match helm.dry_run(release, wanted, original).await {
             Err(error) if error.is_transient() => return Err(error),
             after => after,
@@ -257,42 +434,88 @@ impl Diff<'_> {
             let is_shared = id.is(CRD)
                 || id.is(NAMESPACE)
                 || live["metadata"]["annotations"][HOOK_ANNOTATION].is_string();
-            if !(adopts || is_shared || original.is_some() || self.holds(live)) {
-                change.warning = Some(
-                    "will fail: the object exists and does not belong to the package".to_owned(),
-                );
+            if after
+                .as_ref()
+                .is_err_and(|error| is_immutable(&error.to_string()))
+                && protection::is_replaceable(write, live)
+            {
+                change.warning =
+                    Some("deleted and created again: an immutable field changes".to_owned());
+            }
+            if !(adopts
+                || is_shared
+                || original.is_some()
+                || self.holds(id, live).await.map_err(|e| as_api_error(&e))?)
+            {
+                match handover::giver(records, self.rollout, live)
+                    .await
+                    .map_err(|e| as_api_error(&e))?
+                {
+                    Some(giver) => {
+                        change.warning.get_or_insert(format!(
+                            "taken over from package {giver}, which must stop rendering it"
+                        ));
+                    }
+                    None => {
+                        change.warning = Some(
+                            "will fail: the object exists and does not belong to the package"
+                                .to_owned(),
+                        );
+                    }
+                }
             }
         }
+        change.fails = change
+            .warning
+            .as_ref()
+            .is_some_and(|warning| warning.starts_with("will fail:"));
         let is_change = live.is_none() || !change.fields.is_empty() || change.warning.is_some();
         Ok(is_change.then(|| masked(change, &self.secrets, generated)))
     }
 
-    fn holds(&self, live: &Value) -> bool {
-        marks::holder(live).is_some_and(|holder| {
-            self.rollout.wanted.contains(&holder) || self.rollout.previous.contains(&holder)
-        })
+    async fn holds(&self, id: &ObjectId, live: &Value) -> Result<bool, BackendError> {
+        let rollout = self.rollout;
+        let is_held = match marks::holder(live) {
+            Some(holder) => rollout.wanted.contains(&holder) || rollout.previous.contains(&holder),
+            None => id.is(CRD) && self.unrecorded.contains(id),
+        };
+        Ok(is_held || leftovers::is_own(&self.backend.records, rollout, id, live).await?)
     }
 
-    async fn dropped(&self, id: &ObjectId) -> Result<Option<ObjectChange>, BackendError> {
-        let live = self
-            .backend
-            .helm
-            .cluster()
-            .read(id)
-            .await
-            .map_err(|error| api_failed(&format!("reading {id}"), &error))?;
-        let Some(live) = live.filter(|live| self.holds(live)) else {
-            return Ok(None);
+    /// What becomes of an object that is no longer rendered, and of the claims that it owns.
+    async fn dropped(&self, id: &ObjectId) -> Result<Vec<ObjectChange>, BackendError> {
+        let records = &self.backend.records;
+        let Some(live) = records.read(id).await? else {
+            return Ok(Vec::new());
         };
-        let policy = protection::has_keep_policy(&live).then_some("helm.sh/resource-policy: keep");
-        if let Some(reason) = protection::reason(self.rollout, id, &live).or(policy) {
-            return Ok(Some(change(
+        if !self.holds(id, &live).await? {
+            return Ok(Vec::new());
+        }
+        let heir = handover::heir(records, id, &live)
+            .await?
+            .map(|_| "another package renders it");
+        let reason = heir.or(protection::reason_or_policy(self.rollout, id, &live));
+        let mut changes = vec![Self::fate(id, reason)];
+        if reason.is_none() {
+            for (claim, live) in volumes::dependents(records, id, &live).await? {
+                changes.push(Self::fate(
+                    &claim,
+                    protection::reason_or_policy(self.rollout, &claim, &live),
+                ));
+            }
+        }
+        Ok(changes)
+    }
+
+    fn fate(id: &ObjectId, kept_because: Option<&str>) -> ObjectChange {
+        if let Some(reason) = kept_because {
+            return change(
                 ObjectAction::Keep,
                 id,
                 Some(format!("left behind ({reason})")),
-            )));
+            );
         }
-        let warning = if protection::holds_data(id, &live) {
+        let warning = if protection::is_volume(id) {
             Some(
                 "deletes a volume and its data; to keep it, annotate it with helm.sh/resource-policy=keep",
             )
@@ -302,11 +525,7 @@ impl Diff<'_> {
             id.is(NAMESPACE)
                 .then_some("deleted only if it is empty by then")
         };
-        Ok(Some(change(
-            ObjectAction::Delete,
-            id,
-            warning.map(str::to_owned),
-        )))
+        change(ObjectAction::Delete, id, warning.map(str::to_owned))
     }
 }
 

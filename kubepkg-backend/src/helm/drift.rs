@@ -3,16 +3,15 @@
 //! Each object is read. Only one that looks different, or that another manager wrote, costs a dry run as well.
 
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use k8s_openapi::api::autoscaling::v2::HorizontalPodAutoscaler;
-use kube::api::{Api, ListParams};
+
 use kubepkg_api::{chain, keys};
-use kubepkg_helm::{ApplyError, ApplyMethod, ObjectId, Release, ReleaseStatus};
+use kubepkg_helm::{ApplyError, ApplyMethod, ObjectId, ObjectWrite, Release, ReleaseStatus};
 use serde_json::Value;
 
-use super::outcome::{problem, request_failed};
+use super::outcome::problem;
 use super::search::CONCURRENCY;
-use super::{HelmBackend, fields, marks, protection};
-use crate::{BackendError, Drift, Placement};
+use super::{HelmBackend, delegated, fields, marks, protection, volumes};
+use crate::{BackendError, Drift, Placement, Redactor};
 
 struct Check<'a> {
     backend: &'a HelmBackend,
@@ -74,17 +73,22 @@ impl Check<'_> {
         };
         if let Some(live) = &live {
             drop_placeholders(&mut wanted, live);
-            if self.is_autoscaled(&id, &wanted, live).await?
+            volumes::accept_retention(&mut wanted, live);
+            let write = ObjectWrite::new(&self.release, &id, &wanted, Some(&wanted));
+            if delegated::is_autoscaled(&self.backend.records, write, live).await?
                 && let Some(Value::Object(spec)) = wanted.get_mut("spec")
             {
-                spec.remove("replicas");
+                spec.insert("replicas".to_owned(), live["spec"]["replicas"].clone());
             }
             drift.fields = self.fields(&wanted, live).await?;
             if drift.fields.is_empty() {
                 return Ok(None);
             }
+            volumes::retain_when_shrinking(&mut wanted, live);
         }
         if self.correct {
+            let mut secrets = Redactor::default();
+            marks::add_secrets(&mut secrets, &self.release);
             drift.failure = match &live {
                 Some(live) if marks::holder(live).is_none() => Some(
                     "it was replaced by an object without Helm's ownership annotations".to_owned(),
@@ -93,7 +97,7 @@ impl Check<'_> {
                     .reapply(&self.release, &wanted, live.as_ref())
                     .await
                     .err()
-                    .map(|error| chain(&error)),
+                    .map(|error| secrets.redact(&chain(&error))),
             };
         }
         Ok(Some(drift))
@@ -116,7 +120,7 @@ impl Check<'_> {
     async fn fields(&self, wanted: &Value, live: &Value) -> Result<Vec<String>, BackendError> {
         let mut changes = fields::unmet(live, wanted);
         if !changes.is_empty()
-            || managers(live)
+            || super::live::items(&live["metadata"]["managedFields"])
                 .any(|entry| entry["manager"] != "helm" && entry["subresource"].is_null())
         {
             match self.backend.helm.dry_run(&self.release, wanted, None).await {
@@ -130,51 +134,6 @@ impl Check<'_> {
         }
         Ok(changes.into_iter().map(|change| change.path).collect())
     }
-
-    /// Whether the replicas differ because a controller scales the object. `kubectl scale` alone is drift.
-    async fn is_autoscaled(
-        &self,
-        id: &ObjectId,
-        wanted: &Value,
-        live: &Value,
-    ) -> Result<bool, BackendError> {
-        if wanted["spec"]
-            .get("replicas")
-            .is_none_or(|replicas| *replicas == live["spec"]["replicas"])
-        {
-            return Ok(false);
-        }
-        if managers(live).any(|entry| {
-            entry["subresource"] == "scale"
-                && entry["manager"]
-                    .as_str()
-                    .is_some_and(|name| !name.starts_with("kubectl"))
-        }) {
-            return Ok(true);
-        }
-        if id.namespace.is_empty() {
-            return Ok(false);
-        }
-        let api = Api::<HorizontalPodAutoscaler>::namespaced(
-            self.backend.helm.cluster().client().clone(),
-            &id.namespace,
-        );
-        let autoscalers = api.list(&ListParams::default()).await.map_err(|error| {
-            request_failed(format!("looking for an autoscaler of {id}"), &error)
-        })?;
-        // The type of `spec` depends on the Kubernetes version.
-        let mut targets = autoscalers
-            .iter()
-            .map(|autoscaler| serde_json::json!(autoscaler.spec)["scaleTargetRef"].take());
-        Ok(targets.any(|target| target["kind"] == id.kind && target["name"] == id.name))
-    }
-}
-
-fn managers(live: &Value) -> impl Iterator<Item = &Value> {
-    live["metadata"]["managedFields"]
-        .as_array()
-        .into_iter()
-        .flatten()
 }
 
 /// Removes what a chart leaves empty and a controller has filled in, such as a CA bundle or aggregated rules.

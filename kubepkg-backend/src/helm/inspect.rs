@@ -1,16 +1,18 @@
 //! Read-only questions about releases: their state, their history and what they would write.
 
 use kubepkg_helm::{
-    CrdPolicy, OperationError, RecordHead, ReleaseFacts, ReleaseOptions, ReleaseStatus, Rendered,
-    Values, coalesce_values, process_dependencies, validate_values,
+    CrdPolicy, HookPhase, ObjectId, OperationError, RecordHead, ReleaseFacts, ReleaseOptions,
+    ReleaseStatus, Rendered, coalesce_values, process_dependencies, validate_values,
 };
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::begin::{crd_policy, values_for};
-use super::next::needs_install;
+use super::live::items;
+use super::next::{Intent, needs_install};
 use super::outcome::problem;
 use super::protection::CRD;
-use super::{HelmBackend, marks, patches, reads};
+use super::{HelmBackend, fields, marks, patches, reads};
+use crate::v2::{Crds, ExternalChange, ReleaseState};
 use crate::{BackendError, Component, Phase, Placement, Record, Rollout, State};
 
 fn facts(Placement { namespace, release }: &Placement, heads: &[RecordHead]) -> ReleaseFacts {
@@ -106,12 +108,123 @@ impl HelmBackend {
         Ok(existing)
     }
 
+    /// Whether the newest record, if it is for the intent's revision, was written from what the intent asks for.
+    pub(super) async fn has_content(
+        &self,
+        rollout: &Rollout,
+        intent: &Intent<'_>,
+        heads: &[RecordHead],
+    ) -> Result<bool, BackendError> {
+        let Some(last) = heads
+            .last()
+            .filter(|last| marks::is_for(last, intent.target()))
+        else {
+            return Ok(true);
+        };
+        match (last.labels.get(marks::CONTENT_LABEL), intent) {
+            (Some(recorded), _) => Ok(intent
+                .content(rollout)
+                .is_none_or(|content| content == *recorded)),
+            // Older operators wrote no content label.
+            (None, Intent::Apply(component)) => {
+                let chart = self
+                    .charts
+                    .load(&component.chart, &component.chart_digest)
+                    .await?;
+                let release = self.records.release(last).await?;
+                Ok(
+                    release.chart["metadata"]["version"] == chart.metadata.version
+                        && release.values() == values_for(rollout, component, &chart),
+                )
+            }
+            (None, _) => Ok(true),
+        }
+    }
+
+    pub(super) async fn release_state(
+        &self,
+        package: &str,
+        placement: &Placement,
+    ) -> Result<ReleaseState, BackendError> {
+        let heads = self.records.with_archived(package, placement).await?;
+        let mut found = ReleaseState::from(self.state_of(package, placement, &heads).await?);
+        let Some(last) = heads
+            .last()
+            .filter(|_| !matches!(found.state.phase, Phase::Absent | Phase::Foreign))
+        else {
+            return Ok(found);
+        };
+        found.version = marks::version(last);
+        if marks::is_external(&heads, last) {
+            let release = self.records.release(last).await?;
+            let mut package_revision = None;
+            if let Some(origin) = marks::origin(&heads, last) {
+                let original = self.records.release(origin).await?;
+                package_revision = marks::package_revision(origin).filter(|_| {
+                    original.manifest == release.manifest
+                        && original.chart["metadata"]["version"]
+                            == release.chart["metadata"]["version"]
+                });
+            }
+            found.version = package_revision.and(found.version);
+            let chart_version = release.chart["metadata"]["version"]
+                .as_str()
+                .unwrap_or_default()
+                .to_owned();
+            found.external = Some(ExternalChange {
+                package_revision,
+                chart_version,
+            });
+        }
+        if last.status.is_pending() {
+            found.running_hook = self.running_hook(placement, last).await?;
+        }
+        Ok(found)
+    }
+
+    async fn running_hook(
+        &self,
+        placement: &Placement,
+        head: &RecordHead,
+    ) -> Result<Option<String>, BackendError> {
+        let mut release = self.records.release(head).await?;
+        release.hooks.retain(|hook| {
+            hook.last_run.phase == HookPhase::Running && matches!(hook.kind.as_str(), "Job" | "Pod")
+        });
+        for hook in self.records.hook_ids(placement, &release).await? {
+            let Some(live) = self.records.read(&hook).await? else {
+                continue;
+            };
+            let status = &live["status"];
+            let mut reached = items(&status["conditions"])
+                .filter(|condition| condition["status"] == "True")
+                .map(|condition| &condition["type"])
+                .chain([&status["phase"]]);
+            if !reached
+                .any(|state| matches!(state.as_str(), Some("Complete" | "Succeeded" | "Failed")))
+            {
+                return Ok(Some(hook.to_string()));
+            }
+        }
+        Ok(None)
+    }
+
+    #[cfg(feature = "werf")]
     pub(super) async fn state(
         &self,
         package: &str,
         placement: &Placement,
     ) -> Result<State, BackendError> {
         let heads = self.records.with_archived(package, placement).await?;
+        self.state_of(package, placement, &heads).await
+    }
+
+    async fn state_of(
+        &self,
+        package: &str,
+        placement: &Placement,
+        heads: &[RecordHead],
+    ) -> Result<State, BackendError> {
         let Some(last) = heads.last() else {
             return Ok(State::absent());
         };
@@ -126,7 +239,9 @@ impl HelmBackend {
         };
         let message = match (foreign, phase) {
             (Some(why), _) => format!("release {placement} exists and {why}"),
-            (None, Phase::Failed) => self.records.release(last).await?.info.description,
+            (None, Phase::Failed) => {
+                super::outcome::description(&self.records.release(last).await?)
+            }
             (None, _) => format!("release {placement} is {}", last.status),
         };
         let good =
@@ -151,9 +266,12 @@ impl HelmBackend {
         placement: &Placement,
     ) -> Result<Vec<Record>, BackendError> {
         let mut records = Vec::new();
-        for head in self.records.with_archived(package, placement).await? {
-            let ours = marks::foreign(&head, package).is_none() && !head.status.is_pending();
-            let Some(package_revision) = marks::package_revision(&head).filter(|_| ours) else {
+        let heads = self.records.with_archived(package, placement).await?;
+        for head in &heads {
+            let ours = marks::foreign(head, package).is_none()
+                && !head.status.is_pending()
+                && !marks::is_external(&heads, head);
+            let Some(package_revision) = marks::package_revision(head).filter(|_| ours) else {
                 continue;
             };
             let failed = match head.status {
@@ -161,7 +279,7 @@ impl HelmBackend {
                 // An upgrade also supersedes a failed install.
                 ReleaseStatus::Superseded => self
                     .records
-                    .release(&head)
+                    .release(head)
                     .await?
                     .info
                     .description
@@ -175,8 +293,9 @@ impl HelmBackend {
 
     pub(super) async fn rendered_crds(
         &self,
+        rollout: &Rollout,
         component: &Component,
-    ) -> Result<Vec<Value>, BackendError> {
+    ) -> Result<Crds, BackendError> {
         let placement = &component.target.placement;
 
         let heads = self.records.heads(placement).await?;
@@ -185,10 +304,11 @@ impl HelmBackend {
             .charts
             .load(&component.chart, &component.chart_digest)
             .await?;
-        let values = Values::from_json(Value::Object(component.values.clone()));
+        let values = values_for(rollout, component, &chart);
         let policy = crd_policy(component, &heads);
         let options = ReleaseOptions {
             skip_schema: true,
+            post_render: patches::post_renderer(&rollout.patches),
             ..ReleaseOptions::default()
         };
         reads::discover(self.helm.cluster()).await;
@@ -199,23 +319,63 @@ impl HelmBackend {
         {
             Ok(rendered) => rendered,
             Err(OperationError::Render(_) | OperationError::Manifest { .. }) => {
-                return Ok(Vec::new());
+                return Ok(Crds::default());
             }
             Err(error) => return Err(problem(placement, error)),
         };
-        let mut crds = self.crds_in(placement, &rendered.manifest, true).await?;
-        for file in if policy == CrdPolicy::Skip {
-            Vec::new()
-        } else {
-            rendered.crds
-        } {
-            let text = String::from_utf8_lossy(&file.data);
-            crds.extend(
-                self.crds_in(placement, &text, policy == CrdPolicy::CreateReplace)
-                    .await?,
-            );
+        let mut crds = Crds {
+            written: self.crds_in(placement, &rendered.manifest, true).await?,
+            ..Crds::default()
+        };
+        for file in rendered.crds {
+            for crd in self
+                .crds_in(placement, &String::from_utf8_lossy(&file.data), true)
+                .await?
+            {
+                let id = ObjectId::new(
+                    CRD.0,
+                    CRD.1,
+                    "",
+                    crd["metadata"]["name"].as_str().unwrap_or_default(),
+                );
+                let live = if policy == CrdPolicy::CreateReplace {
+                    None
+                } else {
+                    self.records.read(&id).await?
+                };
+                match live {
+                    None if policy != CrdPolicy::Skip => crds.written.push(crd),
+                    Some(live) if has_same_versions(&live, &crd) => {}
+                    _ => crds.outdated.push(id.name),
+                }
+            }
         }
         Ok(crds)
+    }
+
+    pub(super) async fn restored_crds(
+        &self,
+        placement: &Placement,
+        to: u64,
+    ) -> Result<Crds, BackendError> {
+        let release = self
+            .records
+            .revision(placement, to)
+            .await?
+            .unwrap_or_default();
+        let mut written = self.crds_in(placement, &release.manifest, true).await?;
+        if marks::restores_crds(&self.records.heads(placement).await?, to) {
+            for file in release.chart().unwrap_or_default().crds() {
+                written.extend(
+                    self.crds_in(placement, &String::from_utf8_lossy(&file.data), true)
+                        .await?,
+                );
+            }
+        }
+        Ok(Crds {
+            written,
+            ..Crds::default()
+        })
     }
 
     /// The CRDs of a manifest; only those missing from the cluster unless it `replaces` existing ones.
@@ -247,4 +407,10 @@ impl HelmBackend {
         }
         Ok(crds)
     }
+}
+
+/// Whether two CRDs have the same versions and schemas. The server defaults their other fields.
+fn has_same_versions(one: &Value, other: &Value) -> bool {
+    let [one, other] = [one, other].map(|crd| json!({"versions": crd["spec"]["versions"]}));
+    fields::unmet(&one, &other).is_empty() && fields::unmet(&other, &one).is_empty()
 }

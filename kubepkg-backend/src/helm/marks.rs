@@ -8,12 +8,13 @@ use std::collections::BTreeMap;
 
 use kubepkg_api::keys;
 use kubepkg_helm::{
-    ObjectId, RELEASE_NAME_ANNOTATION, RELEASE_NAMESPACE_ANNOTATION, RecordHead, ReleaseStatus,
+    ObjectId, RELEASE_NAME_ANNOTATION, RELEASE_NAMESPACE_ANNOTATION, RecordHead, Release,
+    ReleaseStatus,
 };
 use serde_json::Value;
 
-pub(super) use crate::component::{REVISION_LABEL, UID_LABEL};
-use crate::{Placement, Target};
+pub(super) use crate::component::{CONTENT_LABEL, REVISION_LABEL, UID_LABEL};
+use crate::{Placement, Redactor, Rollout, Target};
 
 /// On a record: another release has taken over some of its objects, so it must be applied again to be relied on.
 pub(super) const INCOMPLETE_LABEL: &str = "kubepkg.dev/incomplete";
@@ -21,6 +22,20 @@ pub(super) const INCOMPLETE_LABEL: &str = "kubepkg.dev/incomplete";
 pub(super) const ADOPTED_LABEL: &str = "kubepkg.dev/adopted";
 /// On a CRD created from `crds/`, next to the package label: the namespace of the release that created it.
 pub(super) const NAMESPACE_LABEL: &str = "kubepkg.dev/release-namespace";
+/// On a record: its own number. Helm copies labels to the records that it writes, where the number is then wrong.
+pub(super) const RECORD_LABEL: &str = "kubepkg.dev/record";
+/// On a record: the package version, with `_` for `+`.
+pub(super) const VERSION_LABEL: &str = "kubepkg.dev/version";
+/// On a record: its operation replaced the CRDs of `crds/`.
+pub(super) const REPLACED_CRDS_LABEL: &str = "kubepkg.dev/replaced-crds";
+/// On a record, followed by a number: which of its values are secret.
+const SECRETS_LABEL: &str = "kubepkg.dev/secret-values-";
+/// How many places fit into the 63 characters of a label.
+const PLACES_PER_LABEL: usize = 9;
+/// With more secret places than this, all values count as secret.
+const MAX_PLACES: usize = 180;
+/// Starts the content label of a rollback.
+pub(super) const ROLLBACK: &str = "rollback-";
 /// The value that takes a label off the next record.
 const REMOVE: &str = "null";
 /// The part after the slash of `<group>/privileged`, the one label that a component may stop to have.
@@ -74,6 +89,112 @@ pub(super) fn labels(
 pub(super) fn inheriting(mut labels: BTreeMap<String, String>) -> BTreeMap<String, String> {
     labels.insert(INCOMPLETE_LABEL.to_owned(), REMOVE.to_owned());
     labels
+}
+
+/// Whether a label describes one operation, so that a later record must not inherit it.
+fn is_provenance(key: &str) -> bool {
+    [VERSION_LABEL, REPLACED_CRDS_LABEL].contains(&key) || key.starts_with(SECRETS_LABEL)
+}
+
+/// Takes the provenance of the `last` record off the labels of an upgrade.
+pub(super) fn disinherit(labels: &mut BTreeMap<String, String>, last: Option<&RecordHead>) {
+    for key in last
+        .iter()
+        .flat_map(|head| head.labels.keys())
+        .filter(|key| is_provenance(key))
+    {
+        labels
+            .entry(key.clone())
+            .or_insert_with(|| REMOVE.to_owned());
+    }
+}
+
+/// The labels that say what the record after `heads` is written from. A version that is no label value is left out.
+pub(super) fn provenance(
+    rollout: &Rollout,
+    heads: &[RecordHead],
+    content: String,
+    replaces_crds: bool,
+) -> BTreeMap<String, String> {
+    let number = heads
+        .last()
+        .map_or(1, |last| last.revision.saturating_add(1));
+    let mut labels = BTreeMap::from([
+        (RECORD_LABEL.to_owned(), number.to_string()),
+        (CONTENT_LABEL.to_owned(), content),
+    ]);
+    let version = &rollout.version;
+    let fits = (1..=63).contains(&version.len())
+        && version.trim_matches(['-', '.', '+']) == version
+        && version
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || "-.+".contains(c));
+    labels.extend(fits.then(|| (VERSION_LABEL.to_owned(), version.replace('+', "_"))));
+    labels.extend(replaces_crds.then(|| (REPLACED_CRDS_LABEL.to_owned(), "true".to_owned())));
+    labels
+}
+
+/// The package version that a record was made for.
+pub(super) fn version(head: &RecordHead) -> Option<String> {
+    Some(head.labels.get(VERSION_LABEL)?.replace('_', "+"))
+}
+
+/// The labels from which [`add_secrets`] recognises secret values after the Package has stopped referring to them.
+pub(super) fn secret_labels(secrets: &Redactor) -> BTreeMap<String, String> {
+    let places = Some(secrets.places())
+        .filter(|places| places.len() <= MAX_PLACES)
+        .unwrap_or_else(|| vec!["all".to_owned()]);
+    places
+        .chunks(PLACES_PER_LABEL)
+        .enumerate()
+        .map(|(index, chunk)| (format!("{SECRETS_LABEL}{index}"), chunk.join(".")))
+        .collect()
+}
+
+/// Adds the values of a record that were secret when it was written, or whose place is secret now.
+pub(super) fn add_secrets(secrets: &mut Redactor, release: &Release) {
+    secrets.add_earlier(&release.config);
+    let labels = release
+        .labels
+        .iter()
+        .filter(|(key, _)| key.starts_with(SECRETS_LABEL));
+    let places: Vec<_> = labels.flat_map(|(_, places)| places.split('.')).collect();
+    if !places.is_empty() {
+        secrets.add_where(&release.config, |_, place| {
+            places == ["all"] || places.contains(&place)
+        });
+    }
+}
+
+/// The earlier record whose labels `head` has.
+pub(super) fn origin<'a>(heads: &'a [RecordHead], head: &RecordHead) -> Option<&'a RecordHead> {
+    heads.iter().find(|earlier| {
+        earlier.revision < head.revision
+            && [UID_LABEL, REVISION_LABEL, RECORD_LABEL]
+                .iter()
+                .all(|key| earlier.labels.get(*key) == head.labels.get(*key))
+    })
+}
+
+/// Whether another tool wrote a record that has a package's labels.
+pub(super) fn is_external(heads: &[RecordHead], head: &RecordHead) -> bool {
+    match head.labels.get(RECORD_LABEL) {
+        Some(number) => *number != head.revision.to_string(),
+        None => {
+            package_revision(head).is_some()
+                && origin(heads, head).is_some_and(|origin| origin.status != ReleaseStatus::Failed)
+        }
+    }
+}
+
+/// Whether a rollback to revision `to` restores the CRDs of `crds/`, because they were replaced since.
+pub(super) fn restores_crds(heads: &[RecordHead], to: u64) -> bool {
+    heads
+        .last()
+        .is_some_and(|last| last.status != ReleaseStatus::Uninstalled)
+        && heads.iter().any(|head| {
+            u64::from(head.revision) > to && head.labels.contains_key(REPLACED_CRDS_LABEL)
+        })
 }
 
 /// The Secret that stores a record.

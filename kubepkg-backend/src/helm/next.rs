@@ -8,8 +8,8 @@ use std::time::Duration;
 use jiff::{SignedDuration, Timestamp};
 use kubepkg_helm::{OperationKind, RecordHead, ReleaseStatus};
 
-use super::marks::is_for;
-use crate::{Component, Target};
+use super::marks;
+use crate::{Component, Rollout, Target};
 
 /// How long until a release that another process works on is looked at again, at most.
 const LOOK_AGAIN: Duration = Duration::from_secs(15);
@@ -34,6 +34,15 @@ impl Intent<'_> {
             Self::Rollback { target, .. } | Self::Uninstall(target) | Self::Resume(target) => {
                 target
             }
+        }
+    }
+
+    /// What is to be written, as in a record's content label; `None` if it does not matter.
+    pub(super) fn content(&self, rollout: &Rollout) -> Option<String> {
+        match self {
+            Self::Apply(component) => Some(component.content(&rollout.patches)),
+            Self::Rollback { to, .. } => Some(format!("{}{to}", marks::ROLLBACK)),
+            Self::Uninstall(_) | Self::Resume(_) => None,
         }
     }
 
@@ -81,8 +90,14 @@ pub(super) enum Next {
     Begin,
 }
 
-/// Decides the next move; `heads` are the records of the release, oldest first.
-pub(super) fn next(heads: &[RecordHead], intent: &Intent<'_>, now: Timestamp) -> Next {
+/// Decides the next move; `heads` are the records of the release, oldest first. The newest
+/// `has_content` unless it was written from something else than the intent asks for.
+pub(super) fn next(
+    heads: &[RecordHead],
+    intent: &Intent<'_>,
+    has_content: bool,
+    now: Timestamp,
+) -> Next {
     let target = intent.target();
     let Some(last) = heads.last() else {
         return match intent {
@@ -100,7 +115,7 @@ pub(super) fn next(heads: &[RecordHead], intent: &Intent<'_>, now: Timestamp) ->
             _ => Next::Begin,
         };
     }
-    let for_us = is_for(last, target);
+    let for_us = has_content && marks::is_for(last, target) && !marks::is_external(heads, last);
     if matches!(intent, Intent::Resume(_))
         && (!for_us || last.status == ReleaseStatus::Uninstalling)
     {
@@ -245,7 +260,7 @@ mod tests {
     }
 
     fn apply(heads: &[RecordHead]) -> Next {
-        next(heads, &Intent::Apply(&component()), now())
+        next(heads, &Intent::Apply(&component()), true, now())
     }
 
     fn rollback(heads: &[RecordHead], to: u64) -> Next {
@@ -255,12 +270,13 @@ mod tests {
                 target: &target(),
                 to,
             },
+            true,
             now(),
         )
     }
 
     fn uninstall(heads: &[RecordHead]) -> Next {
-        next(heads, &Intent::Uninstall(&target()), now())
+        next(heads, &Intent::Uninstall(&target()), true, now())
     }
 
     #[test]

@@ -78,7 +78,7 @@ pub(super) fn finished(operation: &Operation, end: HelmOutcome, secrets: &Redact
                 one_line(&end.release.info.description),
                 removal_hint(operation)
             ),
-            _ => with_hint(&end.release.info.description),
+            _ => with_hint(&description(&end.release)),
         },
         permanent: false,
     }
@@ -163,11 +163,18 @@ pub(super) fn as_api_error(error: &BackendError) -> ApiError {
     }
 }
 
+/// Why a release failed. A rollback writes secret values that the caller no longer knows.
+pub(super) fn description(release: &Release) -> String {
+    let mut secrets = Redactor::default();
+    super::marks::add_secrets(&mut secrets, release);
+    secrets.redact(&release.info.description)
+}
+
 /// A failure that was recorded before.
 pub(super) fn failed_before(release: &Release) -> Outcome {
     Outcome::Failed {
         revision: Some(u64::from(release.revision)),
-        message: with_hint(&release.info.description),
+        message: with_hint(&description(release)),
         permanent: false,
     }
 }

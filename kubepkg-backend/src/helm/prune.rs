@@ -3,29 +3,22 @@
 //! Candidates come from the release records written since the last successful revision, so nothing else has to be
 //! remembered across a restart. Where records are lost, the cluster is searched for Helm's ownership metadata.
 
+mod delete;
+
 use std::collections::{BTreeMap, BTreeSet};
 
-use futures::StreamExt as _;
+use jiff::Timestamp;
 use kubepkg_api::keys;
-use kubepkg_helm::{
-    ApiError, KindOrder, MANAGED_BY, MANAGED_BY_LABEL, ObjectId, RecordHead, ReleaseStatus,
-};
+use kubepkg_helm::{MANAGED_BY, MANAGED_BY_LABEL, ObjectId, RecordHead};
 use serde_json::Value;
 
+use super::leftovers::{self, Leftover};
 use super::outcome::{api_failed, request_failed};
-use super::protection::{self, CRD, NAMESPACE};
-use super::records::{Records, is_uninstalled};
-use super::search::{CONCURRENCY, occupant, search};
-use super::{crds, marks, reads};
+use super::protection::{self, CRD, STATEFUL_SET};
+use super::records::{Records, has_gaps, is_uninstalled, since, unpruned};
+use super::search::search;
+use super::{crds, marks, reads, volumes};
 use crate::{BackendError, Placement, Pruned, Rollout};
-
-/// What became of a candidate.
-enum Fate {
-    /// It is gone, or belongs to someone else.
-    Settled,
-    Terminating,
-    Kept(String),
-}
 
 struct Pruning<'a> {
     records: &'a Records,
@@ -35,7 +28,11 @@ struct Pruning<'a> {
     result: Pruned,
 }
 
-pub(super) async fn prune(records: &Records, rollout: &Rollout) -> Result<Pruned, BackendError> {
+pub(super) async fn prune(
+    records: &Records,
+    rollout: &Rollout,
+    now: Timestamp,
+) -> Result<Pruned, BackendError> {
     let mut pruning = Pruning::load(records, rollout).await?;
     let is_last = pruning
         .dropped()
@@ -54,28 +51,57 @@ pub(super) async fn prune(records: &Records, rollout: &Rollout) -> Result<Pruned
             .retain(|object| !protection::is_volume(object) && !protection::is_container(object));
     }
     if removes_all {
-        candidates.extend(pruning.created_crds().await?);
+        candidates.extend(created_crds(records, rollout).await?);
         pruning.exclude_deleted(&mut candidates).await?;
     }
-    pruning.exclude_rendered(&mut candidates).await?;
-    let (containers, contents) = candidates.into_iter().partition(protection::is_container);
-    pruning.delete_all(contents, removes_all).await?;
-    pruning.delete_all(containers, false).await?;
+    let labelled = if is_last {
+        pruning.leftovers(&candidates).await?
+    } else {
+        BTreeMap::new()
+    };
+    candidates.extend(labelled.keys().cloned());
+    pruning.exclude_rendered(&mut candidates, is_last).await?;
+    for (object, live) in &labelled {
+        if !candidates.contains(object) {
+            leftovers::relabel(records, rollout, object, live, None).await?;
+        }
+    }
+    let detaches =
+        is_last && rollout.keep_volumes && candidates.iter().any(volumes::may_own_claims);
+    pruning.delete_in_order(candidates, is_last, now).await?;
+    if detaches {
+        let claims = Leftover::Retained.find(records, rollout).await?;
+        pruning
+            .result
+            .retained
+            .extend(claims.iter().map(|(claim, _)| claim.to_string()));
+    }
     if is_last && pruning.result.pending.is_empty() {
         if removes_all {
             pruning.report_hooks().await?;
         }
+        pruning.announce_leftovers().await?;
         pruning.retire_records().await?;
     }
     Ok(pruning.result)
 }
 
-/// The trailing records that are `recent`, preceded by those that describe the release before them.
-fn since(heads: &[RecordHead], recent: impl Fn(&RecordHead) -> bool) -> &[RecordHead] {
-    let base = heads
-        .iter()
-        .rposition(|head| !recent(head) && head.status != ReleaseStatus::Failed);
-    &heads[base.unwrap_or(0)..]
+/// The CRDs that the package's charts created from `crds/`, if they may be deleted.
+pub(super) async fn created_crds(
+    records: &Records,
+    rollout: &Rollout,
+) -> Result<Vec<ObjectId>, BackendError> {
+    if rollout.keep_crds {
+        return Ok(Vec::new());
+    }
+    let found = records
+        .list(
+            CRD,
+            "",
+            &format!("{}={}", keys::PACKAGE_LABEL, rollout.package),
+        )
+        .await?;
+    Ok(found.into_iter().map(|(object, _)| object).collect())
 }
 
 impl<'a> Pruning<'a> {
@@ -117,13 +143,13 @@ impl<'a> Pruning<'a> {
         let rollout = self.rollout;
         let mut objects = BTreeSet::new();
         for heads in self.releases.values() {
-            let unpruned = since(heads, |head| {
-                if whole_history {
-                    return marks::foreign(head, &rollout.package).is_none();
-                }
-                head.labels.get(marks::UID_LABEL) == Some(&rollout.uid)
-                    && marks::package_revision(head) > Some(rollout.baseline)
-            });
+            let unpruned = if whole_history {
+                since(heads, |head| {
+                    marks::foreign(head, &rollout.package).is_none()
+                })
+            } else {
+                unpruned(heads, rollout)
+            };
             for head in unpruned
                 .iter()
                 .rev()
@@ -148,9 +174,7 @@ impl<'a> Pruning<'a> {
         let mut lost = Vec::new();
         for (placement, heads) in self.dropped() {
             let is_lost = if rollout.removal {
-                heads
-                    .last()
-                    .is_none_or(|last| usize::try_from(last.revision) != Ok(heads.len()))
+                has_gaps(heads)
             } else {
                 heads.is_empty()
                     && rollout.installed.contains(placement)
@@ -201,20 +225,80 @@ impl<'a> Pruning<'a> {
         Ok(objects)
     }
 
-    /// The CRDs that the package's charts created from `crds/`, if they may be deleted.
-    async fn created_crds(&self) -> Result<Vec<ObjectId>, BackendError> {
-        let failed = |error| api_failed("listing the package's CRDs", &error);
-        let cluster = self.records.cluster();
-        let discovery = cluster.discovery().await.map_err(failed)?;
-        let Some(kind) = discovery
-            .preferred(CRD.0, CRD.1)
-            .filter(|_| !self.rollout.keep_crds)
-        else {
-            return Ok(Vec::new());
+    /// What the package has kept earlier, and the claims that may have been detached from `candidates`.
+    async fn leftovers(
+        &self,
+        candidates: &BTreeSet<ObjectId>,
+    ) -> Result<BTreeMap<ObjectId, Value>, BackendError> {
+        let heads: Vec<_> = self.releases.values().flatten().collect();
+        let mut found = BTreeMap::new();
+        for kind in Leftover::ALL {
+            if kind.is_expected(self.rollout, &heads)
+                || (kind == Leftover::Retained && candidates.iter().any(volumes::may_own_claims))
+            {
+                found.extend(kind.find(self.records, self.rollout).await?);
+            }
+        }
+        Ok(found)
+    }
+
+    async fn announce_leftovers(&mut self) -> Result<(), BackendError> {
+        self.result.retained.sort();
+        self.result.retained.dedup();
+        let heads: Vec<_> = self
+            .rollout
+            .wanted
+            .iter()
+            .filter_map(|placement| self.releases.get(placement))
+            .flatten()
+            .collect();
+        for (kind, objects) in [
+            (Leftover::Retained, &self.result.retained),
+            (Leftover::Deferred, &self.result.deferred),
+        ] {
+            kind.announce(self.records, self.rollout, &heads, !objects.is_empty())
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Excludes the claims that a rendered StatefulSet uses, and adds those that it kept against its policy.
+    async fn sort_claims(
+        &self,
+        set: &ObjectId,
+        manifest: &Value,
+        candidates: &mut BTreeSet<ObjectId>,
+    ) -> Result<(), BackendError> {
+        let may_have_shrunk = volumes::deletes_when_scaled(manifest);
+        if !may_have_shrunk && !candidates.iter().any(protection::is_volume) {
+            return Ok(());
+        }
+        let live = self.records.read(set).await?.unwrap_or_default();
+        let is_used = |claim: &ObjectId| {
+            volumes::ordinal(&live, claim)
+                .map(|ordinal| volumes::ordinals(&live).contains(&ordinal))
         };
-        let selector = format!("{}={}", keys::PACKAGE_LABEL, self.rollout.package);
-        let found = cluster.list(kind, "", &selector).await.map_err(failed)?;
-        Ok(found.into_iter().map(|(object, _)| object).collect())
+        candidates.retain(|claim| is_used(claim) != Some(true));
+        if may_have_shrunk && !volumes::deletes_when_scaled(&live) {
+            for (claim, metadata) in self
+                .records
+                .list(protection::CLAIM, &set.namespace, "")
+                .await?
+            {
+                if is_used(&claim) == Some(false) {
+                    self.records
+                        .set_label(
+                            &claim,
+                            &metadata,
+                            &Leftover::Retained.label(self.rollout),
+                            Some(&self.rollout.package),
+                        )
+                        .await?;
+                    candidates.insert(claim);
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Hook objects carry no ownership metadata and stay unless their delete policy says otherwise.
@@ -262,6 +346,7 @@ impl<'a> Pruning<'a> {
     async fn exclude_rendered(
         &self,
         candidates: &mut BTreeSet<ObjectId>,
+        with_claims: bool,
     ) -> Result<(), BackendError> {
         for (placement, heads) in &self.releases {
             if let Some(last) = heads
@@ -269,8 +354,11 @@ impl<'a> Pruning<'a> {
                 .filter(|_| !is_uninstalled(heads) && !candidates.is_empty())
             {
                 let release = self.records.release(last).await?;
-                for (object, _) in self.records.parse(placement, &release.manifest).await? {
+                for (object, manifest) in self.records.parse(placement, &release.manifest).await? {
                     candidates.remove(&object);
+                    if with_claims && object.is(STATEFUL_SET) {
+                        self.sort_claims(&object, &manifest, candidates).await?;
+                    }
                 }
                 for object in self.records.hook_ids(placement, &release).await? {
                     candidates.remove(&object);
@@ -296,63 +384,6 @@ impl<'a> Pruning<'a> {
         live["metadata"]["labels"][MANAGED_BY_LABEL] == MANAGED_BY
             && heads
                 .is_some_and(|heads| !heads.is_empty() || self.rollout.installed.contains(&holder))
-    }
-
-    async fn delete_all(
-        &mut self,
-        mut objects: Vec<ObjectId>,
-        wait: bool,
-    ) -> Result<(), BackendError> {
-        let order = KindOrder::Uninstall;
-        objects.sort_by(|a, b| order.rank(&a.kind).cmp(&order.rank(&b.kind)));
-        let deletions: Vec<_> = objects.iter().map(|object| self.delete(object)).collect();
-        let fates: Vec<_> = futures::stream::iter(deletions)
-            .buffered(CONCURRENCY)
-            .collect()
-            .await;
-        for (object, fate) in objects.iter().zip(fates) {
-            match fate.map_err(|error| api_failed(&format!("deleting {object}"), &error))? {
-                Fate::Terminating if wait => self.result.pending.push(object.to_string()),
-                Fate::Kept(reason) => self.result.left_behind.push(format!("{object} ({reason})")),
-                Fate::Terminating | Fate::Settled => {}
-            }
-        }
-        Ok(())
-    }
-
-    async fn delete(&self, object: &ObjectId) -> Result<Fate, ApiError> {
-        let cluster = self.records.cluster();
-        if cluster
-            .discovery()
-            .await?
-            .unavailable_groups()
-            .contains(&object.group)
-        {
-            return Ok(Fate::Kept("its API is unavailable".to_owned()));
-        }
-        let Some(live) = cluster
-            .read(object)
-            .await?
-            .filter(|live| self.owns(object, live))
-        else {
-            return Ok(Fate::Settled);
-        };
-        if let Some(reason) = protection::reason(self.rollout, object, &live) {
-            return Ok(Fate::Kept(reason.to_owned()));
-        }
-        if protection::has_keep_policy(&live) {
-            return Ok(Fate::Kept("helm.sh/resource-policy: keep".to_owned()));
-        }
-        if object.is(NAMESPACE)
-            && let Some(reason) = occupant(cluster, &object.name).await?
-        {
-            return Ok(Fate::Kept(reason));
-        }
-        Ok(if cluster.delete(object, &live).await? {
-            Fate::Settled
-        } else {
-            Fate::Terminating
-        })
     }
 
     async fn retire_records(&self) -> Result<(), BackendError> {

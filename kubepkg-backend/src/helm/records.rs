@@ -34,10 +34,34 @@ pub(super) fn is_uninstalled(heads: &[RecordHead]) -> bool {
 
 /// Whether records of a release may be archived: it is not installed, and some of its revisions are missing.
 fn may_have_archive(heads: &[RecordHead]) -> bool {
-    is_uninstalled(heads)
-        && heads
-            .last()
-            .is_none_or(|last| usize::try_from(last.revision) != Ok(heads.len()))
+    is_uninstalled(heads) && has_gaps(heads)
+}
+
+/// Whether some revisions of a release, or all, are missing.
+pub(super) fn has_gaps(heads: &[RecordHead]) -> bool {
+    heads
+        .last()
+        .is_none_or(|last| usize::try_from(last.revision) != Ok(heads.len()))
+}
+
+/// The trailing records that are `recent`, preceded by those that describe the release before them.
+pub(super) fn since(heads: &[RecordHead], recent: impl Fn(&RecordHead) -> bool) -> &[RecordHead] {
+    let base = heads.iter().rposition(|head| {
+        !recent(head) && head.status != ReleaseStatus::Failed && !head.status.is_pending()
+    });
+    &heads[base.unwrap_or(0)..]
+}
+
+/// The records whose objects may exist, because nothing has been pruned since they were written.
+pub(super) fn unpruned<'a>(heads: &'a [RecordHead], rollout: &Rollout) -> &'a [RecordHead] {
+    since(heads, |head| {
+        let is_new = head.labels.get(marks::UID_LABEL) == Some(&rollout.uid)
+            && marks::package_revision(head) > Some(rollout.baseline);
+        // Another tool's change can be corrected without a new package revision.
+        let before = heads.iter().rfind(|before| before.revision < head.revision);
+        !rollout.standalone
+            && (is_new || before.is_some_and(|before| marks::is_external(heads, before)))
+    })
 }
 
 fn placement_by_label(secret: &impl ResourceExt) -> Placement {
@@ -135,12 +159,12 @@ impl Records {
         release.map_err(|error| problem(&placement_of(head), error))
     }
 
-    /// The manifest of a record, archived or not; empty if there is no such record.
-    pub(super) async fn manifest(
+    /// A record, archived or not.
+    pub(super) async fn revision(
         &self,
         placement: &Placement,
         revision: u64,
-    ) -> Result<String, BackendError> {
+    ) -> Result<Option<Release>, BackendError> {
         let selector = format!(
             "owner in ({LIVE},{ARCHIVED}),name={},version={revision}",
             placement.release
@@ -151,17 +175,20 @@ impl Records {
             .await;
         let found =
             found.map_err(|error| request_failed(format!("release {placement}"), &error))?;
-        let Some((name, payload)) = found
+        let Some((secret, payload)) = found
             .items
             .last()
-            .and_then(|secret| Some((secret.name_any(), secret.data.as_ref()?.get("release")?)))
+            .and_then(|secret| Some((secret, secret.data.as_ref()?.get("release")?)))
         else {
-            return Ok(String::new());
+            return Ok(None);
         };
-        let release = Release::from_payload(&payload.0, &name, &RecordLimits::default());
-        Ok(release
-            .map_err(|error| problem(placement, error.into()))?
-            .manifest)
+        let release =
+            Release::from_payload(&payload.0, &secret.name_any(), &RecordLimits::default());
+        let release = release.map_err(|error| problem(placement, error.into()))?;
+        Ok(Some(Release {
+            labels: secret.labels().clone(),
+            ..release
+        }))
     }
 
     /// The objects in a manifest of the release at `placement`.
@@ -219,9 +246,36 @@ impl Records {
         let Some(last) = self.heads(placement).await?.pop() else {
             return Ok(());
         };
-        let labelled = self.cluster().label(&marks::secret(&last), labels).await;
+        self.label(&last, labels).await
+    }
+
+    pub(super) async fn label(&self, head: &RecordHead, labels: Value) -> Result<(), BackendError> {
+        let labelled = self.cluster().label(&marks::secret(head), labels).await;
         reads::forget();
-        labelled.map_err(|error| problem(placement, error.into()))
+        labelled.map_err(|error| problem(&placement_of(head), error.into()))
+    }
+
+    /// The record of the revision that last succeeded, unless the release was uninstalled.
+    pub(super) async fn deployed(
+        &self,
+        placement: &Placement,
+    ) -> Result<Option<RecordHead>, BackendError> {
+        Ok(self
+            .heads(placement)
+            .await?
+            .into_iter()
+            .rfind(|head| head.status == ReleaseStatus::Deployed))
+    }
+
+    /// Notes that a release is about to lose an object, so that a rollback applies it again.
+    pub(super) async fn mark_incomplete(&self, placement: &Placement) -> Result<(), BackendError> {
+        match self.deployed(placement).await? {
+            Some(head) if !head.labels.contains_key(marks::INCOMPLETE_LABEL) => {
+                self.label(&head, serde_json::json!({marks::INCOMPLETE_LABEL: "true"}))
+                    .await
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Deletes records, oldest first.

@@ -11,13 +11,14 @@ use kubepkg_helm::{Advance, Operation, OperationError, OperationKind, RecordHead
 use super::next::Intent;
 use super::outcome::{finished, has_record, removal_hint, waiting};
 use super::reads;
-use crate::{Outcome, Placement, Redactor};
+use crate::{Outcome, Placement, Redactor, Rollout};
 
 /// An operation and what it is for.
 pub(super) struct Running {
     pub(super) operation: Operation,
     /// The package object and its revision.
     made_for: (String, u64),
+    content: Option<String>,
     /// How often it had to wait.
     waits: u32,
 }
@@ -26,10 +27,18 @@ pub(super) struct Running {
 const WAITS: u32 = 4;
 
 impl Running {
-    pub(super) fn new(operation: Operation, intent: &Intent<'_>) -> Self {
+    pub(super) fn new(operation: Operation, rollout: &Rollout, intent: &Intent<'_>) -> Self {
+        let content = intent.content(rollout).or_else(|| {
+            operation
+                .release()
+                .labels
+                .get(super::marks::CONTENT_LABEL)
+                .cloned()
+        });
         Self {
             operation,
             made_for: (intent.target().uid.clone(), intent.target().revision),
+            content,
             waits: 0,
         }
     }
@@ -60,11 +69,14 @@ impl Running {
     }
 
     /// Whether it is what is asked for.
-    pub(super) fn is_for(&self, intent: &Intent<'_>) -> bool {
+    pub(super) fn is_for(&self, rollout: &Rollout, intent: &Intent<'_>) -> bool {
         let (uid, revision) = &self.made_for;
         intent.is(self.operation.kind())
             && *uid == intent.target().uid
             && *revision == intent.target().revision
+            && intent
+                .content(rollout)
+                .is_none_or(|content| Some(content) == self.content)
     }
 }
 

@@ -98,7 +98,7 @@ fn is_disposable(object: &ObjectId, live: &Value) -> bool {
                 | "Service"
         )
     );
-    derived
+    (derived && !super::protection::is_volume(object))
         || metadata["deletionTimestamp"].is_string()
         || matches!(
             (object.kind.as_str(), object.name.as_str()),

@@ -99,7 +99,8 @@ impl WerfBackend {
             _ => {}
         }
         let heads = self.helm.records.heads(placement).await?;
-        let recorded = recorded(intent, &heads)?;
+        let has_content = self.helm.has_content(rollout, &intent, &heads).await?;
+        let recorded = recorded(intent, &heads, has_content)?;
         self.runs().remove(placement);
         if let Some(outcome) = recorded {
             return Ok(outcome);
@@ -137,7 +138,10 @@ impl WerfBackend {
             ),
             (_, Ok(()), Some(last)) if last.status == ReleaseStatus::Deployed => {
                 // Nelm writes no record if nothing changed.
-                if own.is_none() {
+                if labels(intent)
+                    .iter()
+                    .any(|(key, value)| last.labels.get(key) != Some(value))
+                {
                     self.helm
                         .records
                         .label_newest(&target.placement, json!(labels(intent)))
@@ -227,7 +231,12 @@ impl WerfBackend {
                     .map_err(|error| self.cannot_run(error))?;
                 nelm.args(component.adopt.then_some("--force-adoption"));
                 nelm.args(["--auto-rollback=false"]);
-                component.history.to_string()
+                // Nelm removes the oldest records first.
+                let needed = heads
+                    .iter()
+                    .skip_while(|head| !rollout.protected.contains(&head.revision.into()))
+                    .count();
+                begin::max_history(component).max(needed + 1).to_string()
             }
         };
         nelm.args(["--release-history-limit", &history]);
@@ -289,14 +298,24 @@ fn verb(intent: Intent<'_>) -> &'static str {
 }
 
 fn labels(intent: Intent<'_>) -> BTreeMap<String, String> {
-    match intent {
+    let mut labels = match intent {
         Intent::Apply(component) => marks::labels(&component.target, &component.labels, None),
         _ => marks::labels(intent.target(), &BTreeMap::new(), None),
-    }
+    };
+    labels.extend(
+        intent
+            .content(&Rollout::default())
+            .map(|content| (marks::CONTENT_LABEL.to_owned(), content)),
+    );
+    labels
 }
 
 /// The outcome that the records already show, if Nelm need not run.
-fn recorded(intent: Intent<'_>, heads: &[RecordHead]) -> Result<Option<Outcome>, BackendError> {
+fn recorded(
+    intent: Intent<'_>,
+    heads: &[RecordHead],
+    has_content: bool,
+) -> Result<Option<Outcome>, BackendError> {
     let (target, last) = (intent.target(), heads.last());
     let placement = target.placement.clone();
     if !intent.adopts()
@@ -305,7 +324,7 @@ fn recorded(intent: Intent<'_>, heads: &[RecordHead]) -> Result<Option<Outcome>,
         return Err(BackendError::Foreign { placement, why });
     }
     let own = last
-        .filter(|last| marks::is_for(last, target))
+        .filter(|last| has_content && marks::is_for(last, target))
         .map(|own| (&own.status, u64::from(own.revision)));
     match (intent, own) {
         (Intent::Uninstall(_), _) => Ok(last.is_none().then_some(Outcome::Gone)),

@@ -2,10 +2,16 @@
 
 mod gitops;
 
+mod handover;
+mod order;
+mod package;
+mod records;
 mod scripted;
 mod site;
+mod volumes;
 mod werf;
 mod wrapper;
+mod writes;
 
 use kubepkg_backend::{HelmBackend, HelmBackendOptions};
 

@@ -95,7 +95,9 @@ async fn inspect(
     };
     let live = serde_json::to_value(live)?;
     let readiness = assess_as(&live, reading, jiff::Timestamp::now())?;
-    if readiness.status == Status::Current {
+    if readiness.status == Status::Current
+        || kubepkg_backend::diagnosis::awaits_consumer(client, &live).await
+    {
         return Ok(None);
     }
     let mut node = Node::new(
@@ -112,7 +114,7 @@ async fn inspect(
                     .unwrap_or(node),
             ));
         }
-        ("apps" | "batch", _) => node.children = pod::of_workload(client, namespace, &live).await,
+        ("apps" | "batch", _) => node.children = pod::of_workload(client, &live).await,
         _ => {}
     }
     if node.children.is_empty()
@@ -134,6 +136,13 @@ async fn warning(client: &Client, namespace: &str, object: &Value) -> Option<Str
         .find(|condition| condition["type"] == "ReplicaFailure")
     {
         Some(condition) => Some(text(&condition["message"]).to_owned()),
-        None => pod::last_warning(client, namespace, text(&object["metadata"]["uid"])).await,
+        None => {
+            kubepkg_backend::diagnosis::last_warning(
+                client,
+                namespace,
+                text(&object["metadata"]["uid"]),
+            )
+            .await
+        }
     }
 }

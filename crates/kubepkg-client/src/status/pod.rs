@@ -1,152 +1,51 @@
-//! Why a pod is not ready, with the last log lines of a container that failed.
+//! The nodes of unready pods.
 
-use k8s_openapi::api::core::v1::{ContainerStatus, Event, Pod, PodStatus};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
-use kube::api::{ListParams, LogParams};
-use kube::core::Selector;
-use kube::{Api, Client, ResourceExt as _};
+use k8s_openapi::api::core::v1::Pod;
+use kube::Client;
+use kubepkg_backend::Placement;
+use kubepkg_backend::diagnosis::{self, PodReport};
 use serde_json::Value;
 
 use crate::tree::Node;
 
-const MAX_PODS: usize = 3;
-const LOG_LINES: i64 = 10;
-const LOG_BYTES: i64 = 8 << 10;
-
-/// The newest few unready pods of a workload; none if they cannot be listed.
-pub(super) async fn of_workload(client: &Client, namespace: &str, workload: &Value) -> Vec<Node> {
-    let selector =
-        serde_json::from_value::<LabelSelector>(workload["spec"]["selector"].clone()).ok();
-    let Some(selector) = selector.and_then(|selector| Selector::try_from(selector).ok()) else {
-        return Vec::new();
-    };
-    let listed = Api::<Pod>::namespaced(client.clone(), namespace)
-        .list(&ListParams::default().labels_from(&selector))
-        .await;
-    let mut pods = listed.map(|list| list.items).unwrap_or_default();
-    pods.sort_by_key(Pod::creation_timestamp);
-    let mut nodes = Vec::new();
-    while let Some(pod) = pods.pop().filter(|_| nodes.len() < MAX_PODS) {
-        nodes.extend(describe(client, &pod).await);
-    }
-    nodes
-}
-
-/// `None` for a pod that is ready, has succeeded or is being deleted.
-pub(super) async fn describe(client: &Client, pod: &Pod) -> Option<Node> {
-    let status = pod.status.as_ref()?;
-    let phase = status.phase.as_deref().unwrap_or("Pending");
-    let is_ready = status
-        .conditions
-        .iter()
-        .flatten()
-        .any(|condition| condition.type_ == "Ready" && condition.status == "True");
-    if is_ready || phase == "Succeeded" || pod.metadata.deletion_timestamp.is_some() {
-        return None;
-    }
-    let (namespace, name) = (pod.namespace()?, pod.name_any());
-    let (mut cause, log) = fault(status).unzip();
-    if cause.is_none() {
-        cause = last_warning(client, &namespace, &pod.uid()?).await;
-    }
-    let mut node = Node::new(
-        "Pod",
-        &format!("{namespace}/{name}"),
-        Some(false),
-        cause.as_deref().unwrap_or(phase),
-    );
-    node.root_cause = cause.is_some();
-    if let Some(params) = log.flatten() {
-        let text = Api::<Pod>::namespaced(client.clone(), &namespace)
-            .logs(&name, &params)
-            .await;
-        node.log = text
-            .unwrap_or_default()
-            .lines()
-            .map(str::to_owned)
-            .collect();
-    }
-    Some(node)
-}
-
-/// The fault that a pod's status reports, and which log explains it.
-fn fault(status: &PodStatus) -> Option<(String, Option<LogParams>)> {
-    if let Some(reason) = &status.reason {
-        return Some((explained(reason, status.message.as_ref()), None));
-    }
-    let mut containers = status
-        .init_container_statuses
-        .iter()
-        .chain(&status.container_statuses)
-        .flatten();
-    containers.find_map(container_fault).or_else(|| {
-        let mut conditions = status.conditions.iter().flatten();
-        let unscheduled = conditions
-            .find(|condition| condition.type_ == "PodScheduled" && condition.status == "False")?;
-        Some((
-            explained(unscheduled.reason.as_ref()?, unscheduled.message.as_ref()),
-            None,
-        ))
-    })
-}
-
-fn container_fault(container: &ContainerStatus) -> Option<(String, Option<LogParams>)> {
-    let state = container.state.as_ref().filter(|_| !container.ready)?;
-    let waiting = state.waiting.as_ref().and_then(|waiting| {
-        let reason = waiting
-            .reason
-            .as_ref()
-            .filter(|reason| !matches!(reason.as_str(), "ContainerCreating" | "PodInitializing"))?;
-        Some(explained(reason, waiting.message.as_ref()))
-    });
-    let ended = state
-        .terminated
-        .as_ref()
-        .or_else(|| container.last_state.as_ref()?.terminated.as_ref());
-    let failure = ended.filter(|ended| ended.exit_code != 0).map(|ended| {
-        format!(
-            "exited with code {} ({})",
-            ended.exit_code,
-            ended.reason.as_deref().unwrap_or("Error")
-        )
-    });
-    let log = failure.is_some().then(|| LogParams {
-        container: Some(container.name.clone()),
-        previous: state.terminated.is_none(),
-        tail_lines: Some(LOG_LINES),
-        limit_bytes: Some(LOG_BYTES),
-        ..LogParams::default()
-    });
-    let parts: Vec<_> = waiting.into_iter().chain(failure).collect();
-    (!parts.is_empty()).then(|| {
-        (
-            format!("container {}: {}", container.name, parts.join("; ")),
-            log,
-        )
-    })
-}
-
-fn explained(reason: &str, message: Option<&String>) -> String {
-    message.map_or_else(
-        || reason.to_owned(),
-        |message| format!("{reason}: {message}"),
-    )
-}
-
-/// The newest warning event of any object.
-pub(super) async fn last_warning(client: &Client, namespace: &str, uid: &str) -> Option<String> {
-    let params = ListParams::default().fields(&format!("involvedObject.uid={uid},type=Warning"));
-    let events = Api::<Event>::namespaced(client.clone(), namespace)
-        .list(&params)
+pub(super) async fn of_workload(client: &Client, workload: &Value) -> Vec<Node> {
+    diagnosis::of_object(client, workload)
         .await
-        .ok()?;
-    let event = events.into_iter().max_by_key(|event| {
-        event
-            .last_timestamp
-            .clone()
-            .or_else(|| event.creation_timestamp())
-    })?;
-    Some(explained(event.reason.as_ref()?, event.message.as_ref()))
+        .into_iter()
+        .map(node)
+        .collect()
+}
+
+pub(super) async fn describe(client: &Client, pod: &Pod) -> Option<Node> {
+    diagnosis::of_pod(client, pod).await.map(node)
+}
+
+/// The pods of a package's last failure that `shown` lacks, as the operator recorded them.
+pub(super) async fn recorded(
+    client: &Client,
+    placement: &Placement,
+    newest_revision: u64,
+    shown: &[Node],
+) -> Vec<Node> {
+    // The newest revision may be the rollback of the one that failed.
+    let logs = diagnosis::failure_logs(client, placement)
+        .await
+        .filter(|logs| logs.revision.saturating_add(1) >= newest_revision);
+    let live: Vec<_> = shown.iter().flat_map(Node::causes).collect();
+    let gone = logs
+        .into_iter()
+        .flat_map(|logs| logs.pods)
+        .filter(|report| live.iter().all(|node| node.name != report.pod));
+    gone.map(node).collect()
+}
+
+fn node(report: PodReport) -> Node {
+    let message = report.cause.as_deref().unwrap_or(&report.phase);
+    Node {
+        root_cause: report.cause.is_some(),
+        log: report.log,
+        ..Node::new("Pod", &report.pod, Some(false), message)
+    }
 }
 
 #[cfg(test)]

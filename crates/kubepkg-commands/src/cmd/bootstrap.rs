@@ -139,7 +139,8 @@ pub(crate) async fn run(
     let outcome = Box::pin(helm.upgrade_or_install(request))
         .await
         .map_err(refused)?;
-    if let Some(failure) = outcome.failure {
+    if let Some(mut failure) = outcome.failure {
+        add_pod_faults(&helm, &mut failure).await;
         return failed(failure, &namespace, context);
     }
     let revision = outcome.release.revision;
@@ -218,6 +219,30 @@ fn group_of(value: Option<&Value>) -> String {
 fn refused(error: OperationError) -> CliError {
     let foreign = matches!(&error, OperationError::Apply(cause) if matches!(**cause, ApplyError::Foreign { .. }));
     CliError::with_hints(error, foreign.then(|| OWNERSHIP_HINT.to_owned()))
+}
+
+/// Adds why the operator's newest pod is not ready, with its last log lines.
+async fn add_pod_faults(helm: &Helm, failure: &mut Failure) {
+    for object in &failure.objects {
+        let id = kubepkg_helm::ObjectId::new("apps", &object.kind, &object.namespace, &object.name);
+        let Ok(Some(live)) = helm.cluster().read(&id).await else {
+            continue;
+        };
+        if let Some(pod) = kubepkg_backend::diagnosis::of_object(helm.cluster().client(), &live)
+            .await
+            .first()
+        {
+            failure.message.extend([
+                "\npod ",
+                &pod.pod,
+                ": ",
+                pod.cause.as_ref().unwrap_or(&pod.phase),
+            ]);
+            failure
+                .message
+                .extend(pod.log.iter().flat_map(|line| ["\n  ", line]));
+        }
+    }
 }
 
 fn failed(failure: Failure, namespace: &str, context: &mut Context) -> Result<Exit, CliError> {

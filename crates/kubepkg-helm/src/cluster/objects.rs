@@ -76,8 +76,16 @@ impl Cluster {
     /// # Errors
     /// When the request fails.
     pub async fn label(&self, object: &ObjectId, labels: Value) -> Result<(), ApiError> {
-        let patch = json!({"metadata": {"labels": labels}});
-        self.call_on(object, Verb::MergePatch, Some(&patch))
+        self.patch(object, &json!({"metadata": {"labels": labels}}))
+            .await
+    }
+
+    /// Applies a JSON merge patch to an object, if it exists.
+    ///
+    /// # Errors
+    /// When the request fails.
+    pub async fn patch(&self, object: &ObjectId, patch: &Value) -> Result<(), ApiError> {
+        self.call_on(object, Verb::MergePatch, Some(patch))
             .await
             .map(drop)
     }

@@ -152,6 +152,13 @@ impl Parts {
 impl Operation {
     pub(super) fn assemble(helm: &Helm, mut parts: Parts) -> Result<Self, OperationError> {
         parts.progress.settings.replace_hooks = helm.custodian().is_some();
+        if let Some(custodian) = helm.custodian()
+            && parts.progress.operation != OperationKind::Uninstall
+        {
+            parts
+                .prune_history
+                .retain(|revision| !custodian.keeps_revision(*revision));
+        }
         Self::from_parts(helm, parts)
     }
 

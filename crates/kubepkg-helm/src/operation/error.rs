@@ -52,6 +52,11 @@ pub struct ObjectStatus {
 }
 
 impl ObjectStatus {
+    pub(crate) fn id(&self) -> crate::cluster::ObjectId {
+        let (group, _) = self.api_version.split_once('/').unwrap_or_default();
+        crate::cluster::ObjectId::new(group, &self.kind, &self.namespace, &self.name)
+    }
+
     pub(crate) fn of(target: &Target<'_>, status: Status, message: String) -> Self {
         Self {
             api_version: target.object.api_version.clone(),

@@ -255,10 +255,65 @@ impl Operation {
         from: usize,
         to: usize,
     ) -> Result<Done, StepError> {
+        // A webhook that prevents the first deletions goes before them.
+        let is_webhook = self
+            .objects
+            .get(from)
+            .is_some_and(|object| object.kind.ends_with("WebhookConfiguration"));
+        match self.delete_first().await {
+            Ok(Done::Yes) => {}
+            Err(StepError::Stopped(error))
+                if is_webhook && error.to_string().contains("webhook") => {}
+            Err(StepError::Failed(failure))
+                if is_webhook && failure.message.contains("webhook") => {}
+            unfinished => return unfinished,
+        }
+        self.delete_each((from..to).collect()).await
+    }
+
+    /// Deletes the objects that the custodian wants gone before the others.
+    async fn delete_first(&mut self) -> Result<Done, StepError> {
+        let Some(custodian) = self.helm.custodian() else {
+            return Ok(Done::Yes);
+        };
+        let mut first = BTreeMap::new();
+        for (index, object) in self.objects.iter().enumerate() {
+            if self.settled.contains(&index) {
+                continue;
+            }
+            match Target::resolve_recorded(self.helm.cluster(), object, &self.release.namespace)
+                .await
+            {
+                Ok(target) if custodian.deletes_first(&target.id()) => {
+                    let message =
+                        "Resource scheduled for deletion; check its metadata.finalizers".to_owned();
+                    first.insert(
+                        index,
+                        ObjectStatus::of(&target, Status::Terminating, message),
+                    );
+                }
+                Ok(_) => {}
+                Err(ApplyError::NoKind { .. }) => {
+                    self.settled.insert(index);
+                }
+                Err(error) => return Err(error.into()),
+            }
+        }
+        self.delete_each(first.keys().copied().collect()).await?;
+        first.retain(|index, _| !self.settled.contains(index));
+        Ok(if first.is_empty() {
+            Done::Yes
+        } else {
+            Done::NotYet(first.into_values().collect())
+        })
+    }
+
+    async fn delete_each(&mut self, mut indices: Vec<usize>) -> Result<Done, StepError> {
+        indices.retain(|index| !self.settled.contains(index));
         let helm = self.helm.clone();
         let namespace = self.release.namespace.clone();
         let this = &*self;
-        let deletions = (from..to).filter_map(|index| {
+        let deletions = indices.into_iter().filter_map(|index| {
             let object = this.objects.get(index)?;
             let (helm, namespace) = (&helm, &namespace);
             Some(async move {

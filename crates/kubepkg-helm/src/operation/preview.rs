@@ -4,7 +4,7 @@
 
 use super::objects::resolve_expected;
 use super::{Operation, OperationError};
-use crate::apply::{ApplyError, Existing, Target};
+use crate::apply::{ApplyError, Target};
 use crate::guard;
 use crate::objects::{ManifestObject, objects_of};
 use crate::plan::OperationKind;
@@ -151,24 +151,22 @@ impl Operation {
             if !settings.take_ownership && before.is_some() {
                 writer.require_ours(target, self.owner()).await?;
             }
-            if self.release.apply_method == ApplyMethod::ServerSide {
-                let force = settings.force_conflicts;
-                return writer.try_apply(target, self.owner(), force).await;
-            }
+
             let wanted = target.object;
             let original = originals.iter().find(|object| {
                 (object.group(), &object.kind, &object.name)
                     == (wanted.group(), &wanted.kind, &wanted.name)
                     && (object.namespace == wanted.namespace || object.namespace.is_empty())
             });
-            let existing = match original {
-                Some(_) => Existing::Ours,
-                None => Existing::Take,
-            };
-            let written = writer
-                .write_as_client(target, self.owner(), existing, original, true)
-                .await;
-            Ok(written?.body)
+            writer
+                .dry_run(
+                    target,
+                    self.owner(),
+                    &self.release.apply_method,
+                    original,
+                    settings.force_conflicts,
+                )
+                .await
         };
         match tried.await {
             Ok(after) => {

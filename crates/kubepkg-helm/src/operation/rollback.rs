@@ -4,9 +4,11 @@
 //! resumed or given up.
 
 use super::begin::{Parts, beyond, check_name, method_of, pending, replaces, settings_of};
-use super::request::RollbackRequest;
+use super::install::crd_objects;
+use super::request::{CrdPolicy, RollbackRequest};
 use super::{Operation, OperationError};
 use crate::helm::Helm;
+use crate::objects::ManifestObject;
 use crate::plan::OperationKind;
 use crate::progress::Progress;
 use crate::release::{ApplyMethod, Info, Release, ReleaseStatus, check_labels};
@@ -101,6 +103,8 @@ impl Helm {
         let mut operation = Operation::assemble(
             self,
             Parts {
+                crds: self.restored_crds(&release),
+                crd_policy: CrdPolicy::CreateReplace,
                 prune_history,
                 previous,
                 ..Parts::recorded(release, progress)
@@ -109,5 +113,14 @@ impl Helm {
         operation.preflight(options.preflight).await?;
         operation.compare(options.unchanged).await?;
         Ok(operation)
+    }
+
+    fn restored_crds(&self, release: &Release) -> Vec<ManifestObject> {
+        let restored = self.custodian().and_then(|custodian| {
+            let mut crds = crd_objects(&release.chart()?.crds(), CrdPolicy::CreateReplace).ok()?;
+            crds.retain(|crd| crd.is_crd() && custodian.restores_crd(&crd.name));
+            Some(crds)
+        });
+        restored.unwrap_or_default()
     }
 }

@@ -112,6 +112,12 @@ impl Operation {
                     status =
                         ObjectStatus::of(&target, Status::InProgress, "not served yet".to_owned());
                 }
+                if status.status != Status::Current
+                    && let Some((custodian, live)) = helm.custodian().zip(live.as_ref())
+                    && custodian.attend(&this.release, &target.id(), live).await?
+                {
+                    status.status = Status::Current;
+                }
                 Ok::<_, StepError>((index, Look { target, live }, status))
             })
         });

@@ -3,7 +3,7 @@
 use super::{CrdPolicy, Operation};
 use crate::apply::{ApplyError, Existing, Target, converge};
 use crate::cluster::{Answer, Call, Verb};
-use crate::custodian::{Admission, Custodian};
+use crate::custodian::{Admission, Custodian, ObjectWrite};
 use crate::objects::ManifestObject;
 use crate::plan::OperationKind;
 use crate::release::ApplyMethod;
@@ -13,6 +13,31 @@ const MAX_CONFLICTS: u32 = 5;
 
 impl Operation {
     pub(super) async fn write_object(&self, target: &Target<'_>) -> Result<Answer, ApplyError> {
+        let Some(custodian) = self.helm.custodian() else {
+            return self.write_admitted(target).await;
+        };
+        let (id, original) = (
+            target.id(),
+            self.original(target).map(|original| &original.value),
+        );
+        let write = ObjectWrite::new(&self.release, &id, &target.object.value, original);
+        let adjusted = custodian.adjust(write).await?.map(|value| ManifestObject {
+            value,
+            ..target.object.clone()
+        });
+        let target = &Target {
+            object: adjusted.as_ref().unwrap_or(target.object),
+            ..target.clone()
+        };
+        match self.write_admitted(target).await {
+            Err(error) if custodian.recover(write, &error.to_string()).await? => {
+                self.write_admitted(target).await
+            }
+            written => written,
+        }
+    }
+
+    async fn write_admitted(&self, target: &Target<'_>) -> Result<Answer, ApplyError> {
         let settings = &self.progress.settings;
         let known = self.original(target).is_some();
         let existing = match self.progress.operation {
@@ -135,44 +160,21 @@ impl Operation {
         force: bool,
     ) -> Result<Answer, ApplyError> {
         let mut written = self.write(target, existing, force).await;
-        if let Err(ApplyError::Refused { source, .. } | ApplyError::Patch { source, .. }) = &written
-            && source.code() == Some(422)
-            && Box::pin(self.patch_without_alternatives(target, existing)).await?
-        {
-            written = self.write(target, Existing::OursFromClient, force).await;
-        }
-        self.remove_dropped(target, written?).await
-    }
-
-    /// Tries a three-way patch, which unlike an apply can remove fields that this manager does not own alone.
-    async fn patch_without_alternatives(
-        &self,
-        target: &Target<'_>,
-        existing: Existing,
-    ) -> Result<bool, ApplyError> {
         let writer = self.helm.writer();
-        let Some(live) = writer.read(target).await? else {
-            return Ok(false);
-        };
-        let mut object = target.object.clone();
-        converge::clear_alternatives("", &mut object.value, &live);
-        let cleared = Target {
-            object: &object,
-            ..target.clone()
-        };
-        match writer
-            .write_as_client(
-                &cleared,
+        if written.as_ref().is_err_and(ApplyError::is_invalid)
+            && Box::pin(writer.patch_without_alternatives(
+                target,
                 self.owner(),
                 existing,
                 self.original(target),
                 false,
-            )
-            .await
+            ))
+            .await?
+            .is_some()
         {
-            Err(error) if error.is_transient() => Err(error),
-            patched => Ok(patched.is_ok()),
+            written = self.write(target, Existing::OursFromClient, force).await;
         }
+        self.remove_dropped(target, written?).await
     }
 
     /// An apply leaves a dropped field that another manager co-owns, as after an adoption or a restore from backup.

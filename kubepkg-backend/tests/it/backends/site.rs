@@ -31,7 +31,12 @@ pub(super) fn charts() -> Arc<Charts> {
 
 pub(super) fn resource(kind: &str) -> ApiResource {
     let (group, version) = match kind {
-        "ConfigMap" | "PersistentVolumeClaim" => ("", "v1"),
+        "ConfigMap" | "PersistentVolumeClaim" | "Secret" => ("", "v1"),
+        "Deployment" | "StatefulSet" => ("apps", "v1"),
+        "Job" => ("batch", "v1"),
+        "StorageClass" => ("storage.k8s.io", "v1"),
+        "ValidatingWebhookConfiguration" => ("admissionregistration.k8s.io", "v1"),
+        "Widget" => ("example.org", "v1"),
         "CustomResourceDefinition" => ("apiextensions.k8s.io", "v1"),
         "Application" => ("argoproj.io", "v1alpha1"),
         "HelmRelease" => ("helm.toolkit.fluxcd.io", "v2"),
@@ -141,7 +146,9 @@ impl Site {
 
     pub(super) fn api(&self, kind: &str) -> Api<DynamicObject> {
         match kind {
-            "CustomResourceDefinition" => Api::all_with(self.client.clone(), &resource(kind)),
+            "CustomResourceDefinition" | "StorageClass" | "ValidatingWebhookConfiguration" => {
+                Api::all_with(self.client.clone(), &resource(kind))
+            }
             _ => Api::namespaced_with(self.client.clone(), &self.namespace, &resource(kind)),
         }
     }

@@ -3,5 +3,8 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    kubepkg_cli::Cli::default().main()
+    let cli = kubepkg_cli::Cli::default();
+    #[cfg(feature = "starlark")]
+    let cli = cli.functions(kubepkg_starlark::init());
+    cli.main()
 }

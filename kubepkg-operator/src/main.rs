@@ -3,5 +3,8 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    kubepkg_operator::Operator::default().main()
+    let operator = kubepkg_operator::Operator::default();
+    #[cfg(feature = "starlark")]
+    let operator = operator.functions(kubepkg_starlark::init());
+    operator.main()
 }

@@ -92,6 +92,13 @@ const ROOMS: &[Room] = &[
         never: &[],
     },
     Room {
+        name: "kubepkg-starlark",
+        floor: 5,
+        is: "the starlark function for drafts",
+        must_not: "need kube or tokio",
+        never: PURE,
+    },
+    Room {
         name: "kubepkg-charts",
         floor: 4,
         is: "packaging, pushing and pulling charts; dependencies, provenance",

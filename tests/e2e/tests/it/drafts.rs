@@ -214,3 +214,22 @@ says after cat app/s.yaml
     );
     Ok(())
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_starlark_script_runs_within_its_memory_limit() -> Result<(), Error> {
+    run(
+        &guide()?,
+        r#"
+script() {
+  kubepkg draft init --local $1
+  echo "pipeline: {mutators: [{image: starlark, configMap: {source: '$2'}}]}" >> $1/Kptfile
+  kubepkg draft render $1
+}
+script small 'ctx.resource_list["items"][-1]["data"]["name"] += "er"'
+says smaller cat small/package-context.yaml
+fails '512 MiB' script large 'text = "x" * 1000 * 600000'
+"#,
+    );
+    Ok(())
+}

@@ -1,13 +1,23 @@
 image:
-  # Where you copied the output of `cargo xtask image`.
+  # Where `cargo xtask image --push` put it.
   repository: localhost/kubepkg-operator
   # Defaults to the chart's appVersion, unless a digest is set.
   tag: ""
   digest: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
-# One replica leads; the others stand by.
-replicas: 2
+# One replica leads; the others stand by. The default is 2, or 1 with hostNetwork, where each needs a node of its own.
+# replicas: 2
+
+# Run on the node's network and tolerate a node that is not ready, so that the operator can install the network plugin.
+hostNetwork: false
+# HOST:PORT of the API server, for a cluster in which the `kubernetes` Service does not work yet.
+apiServer: ""
+# With hostNetwork the default is Default: the node's resolver, which does not know the names of Services.
+dnsPolicy: ""
+# The defaults are 8080 and 8081, or 9652 and 9653 with hostNetwork.
+# metricsPort: 8080
+# healthPort: 8081
 
 apiGroup: kubepkg.dev
 crds:
@@ -45,7 +55,7 @@ plainHTTP: false
 valuesSecret: ""
 # Labels for the namespaces that packages create.
 namespaceLabels: {}
-# Run the draft controller. It needs an image that contains git.
+# Run the draft controller. It needs git in the image.
 drafts: false
 
 metrics:

@@ -1,8 +1,21 @@
+{{- $host := .Values.hostNetwork | default false }}
+{{- $replicas := int (ternary .Values.replicas (ternary 1 2 $host) (hasKey .Values "replicas")) }}
+{{- $metricsPort := int (.Values.metricsPort | default (ternary 9652 8080 $host)) }}
+{{- $healthPort := int (.Values.healthPort | default (ternary 9653 8081 $host)) }}
+{{- if eq $metricsPort $healthPort }}
+{{- fail "metricsPort and healthPort must differ" }}
+{{- end -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata: {{- include "kubepkg.metadata" (list . "operator" dict) | nindent 2 }}
 spec:
-  replicas: {{ .Values.replicas }}
+  replicas: {{ $replicas }}
+  {{- if $host }}
+  # A new pod needs the ports of the old one.
+  strategy:
+    type: RollingUpdate
+    rollingUpdate: {maxSurge: 0, maxUnavailable: 1}
+  {{- end }}
   selector:
     matchLabels: {{- include "kubepkg.selector" . | nindent 6 }}
   template:
@@ -13,6 +26,12 @@ spec:
       {{- end }}
     spec:
       serviceAccountName: {{ .Release.Name }}-operator
+      {{- if $host }}
+      hostNetwork: true
+      {{- end }}
+      {{- with .Values.dnsPolicy | default (ternary "Default" "" $host) }}
+      dnsPolicy: {{ . }}
+      {{- end }}
       securityContext:
         runAsNonRoot: true
         seccompProfile:
@@ -27,6 +46,12 @@ spec:
             - --api-group={{ .Values.apiGroup }}
             - --backend={{ .Values.backend }}
             - --package-workers={{ .Values.packageWorkers }}
+            {{- if ne $metricsPort 8080 }}
+            - --metrics-bind-address=:{{ $metricsPort }}
+            {{- end }}
+            {{- if ne $healthPort 8081 }}
+            - --health-probe-bind-address=:{{ $healthPort }}
+            {{- end }}
             {{- if eq .Values.backend "argo" }}
             - --argo-namespace={{ .Values.argo.namespace }}
             - --argo-project={{ .Values.argo.project }}
@@ -67,14 +92,20 @@ spec:
           env:
             - name: HOME
               value: /tmp
+            {{- with .Values.apiServer }}
+            - name: KUBERNETES_SERVICE_HOST
+              value: {{ regexReplaceAll ":[0-9]+$" . "" | trimAll "[]" | quote }}
+            - name: KUBERNETES_SERVICE_PORT
+              value: {{ regexFind "[0-9]+$" . | quote }}
+            {{- end }}
             {{- range .Values.env }}
             - {{ toJson . }}
             {{- end }}
           ports:
             - name: metrics
-              containerPort: 8080
+              containerPort: {{ $metricsPort }}
             - name: health
-              containerPort: 8081
+              containerPort: {{ $healthPort }}
           livenessProbe:
             httpGet:
               path: /healthz
@@ -113,12 +144,25 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {{- include "kubepkg.selector" . | nindent 14 }}
-      {{- range $field := list "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" "affinity" }}
+      {{- if or $host .Values.tolerations }}
+      tolerations:
+        {{- if $host }}
+        - {key: node.kubernetes.io/not-ready, operator: Exists}
+        - {key: node.kubernetes.io/network-unavailable, operator: Exists}
+        - {key: node-role.kubernetes.io/control-plane, operator: Exists}
+        - {key: node.cloudprovider.kubernetes.io/uninitialized, operator: Exists}
+        - {key: node.cilium.io/agent-not-ready, operator: Exists}
+        {{- end }}
+        {{- range .Values.tolerations }}
+        - {{ toJson . }}
+        {{- end }}
+      {{- end }}
+      {{- range $field := list "imagePullSecrets" "priorityClassName" "nodeSelector" "affinity" }}
       {{- with index $.Values $field }}
       {{ $field }}: {{ toJson . }}
       {{- end }}
       {{- end }}
-{{- if gt (int .Values.replicas) 1 }}
+{{- if gt $replicas 1 }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

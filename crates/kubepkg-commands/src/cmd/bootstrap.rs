@@ -1,6 +1,7 @@
 //! `bootstrap`: installs or upgrades the operator from the embedded chart, as a release that Helm can manage too.
 
 mod chart;
+mod host_network;
 
 use std::time::Duration;
 
@@ -39,6 +40,8 @@ pub(crate) struct Arguments {
     /// Name of the Helm release; this program's name if not set
     #[arg(long, value_name = "NAME")]
     release: Option<String>,
+    #[command(flatten)]
+    network: host_network::Arguments,
     /// Chart values from a YAML file (repeatable)
     #[arg(short = 'f', long, value_name = "FILE")]
     values: Vec<String>,
@@ -87,11 +90,19 @@ impl Arguments {
         let mut values = Values::from_json(json!({ "apiGroup": group.as_str() }));
         values.merge(sources.merge(&mut read).map_err(CliError::other)?);
         values.merge(Values::from_json(json!({ "image": self.image })));
+        self.network.apply(&mut values);
         Ok(values)
     }
 
     fn request(&self, context: &Context) -> Result<UpgradeRequest, CliError> {
         let program = &context.program;
+        let values = self.values(&context.group)?;
+        let mut namespace = NamespaceSpec::default();
+        if values.as_map().get("hostNetwork") == Some(&Value::Bool(true)) {
+            // No stricter level admits the node's network, and some clusters enforce one by default.
+            let label = "pod-security.kubernetes.io/enforce";
+            namespace.labels.insert(label.into(), "privileged".into());
+        }
         Ok(UpgradeRequest {
             name: self.release.clone().unwrap_or_else(|| program.clone()),
             namespace: self
@@ -99,9 +110,9 @@ impl Arguments {
                 .clone()
                 .unwrap_or_else(|| format!("{program}-system")),
             chart: chart::load()?.into(),
-            values: self.values(&context.group)?,
+            values,
             options: ReleaseOptions {
-                create_namespace: Some(NamespaceSpec::default()),
+                create_namespace: Some(namespace),
                 wait: if self.no_wait {
                     Wait::Hooks
                 } else {
@@ -132,10 +143,15 @@ pub(crate) async fn run(
     context: &mut Context,
 ) -> Result<Exit, CliError> {
     let Command::Bootstrap(arguments) = command;
-    let request = arguments.request(context)?;
+    let mut request = arguments.request(context)?;
     let (name, namespace) = (request.name.clone(), request.namespace.clone());
     let helm = Helm::new(context.connection.client().await?, HelmOptions::default());
-    prepare_upgrade(&helm, &request, context).await?;
+    let earlier = prepare_upgrade(&helm, &request, context).await?;
+    let kept = earlier.get("apiServer").filter(|_| !arguments.reset_values);
+    arguments
+        .network
+        .find_api_server(&helm, &mut request, kept, context)
+        .await?;
     let outcome = Box::pin(helm.upgrade_or_install(request))
         .await
         .map_err(refused)?;
@@ -163,16 +179,17 @@ pub(crate) async fn run(
 }
 
 /// Refuses to replace another chart or to orphan the packages of another group, and unblocks an interrupted run.
+/// Returns the values of earlier runs.
 async fn prepare_upgrade(
     helm: &Helm,
     request: &UpgradeRequest,
     context: &mut Context,
-) -> Result<(), CliError> {
+) -> Result<Value, CliError> {
     let UpgradeRequest {
         name, namespace, ..
     } = request;
     let current = match helm.status(namespace, name).await {
-        Err(OperationError::NotFound { .. }) => return Ok(()),
+        Err(OperationError::NotFound { .. }) => return Ok(Value::Null),
         found => found.map_err(CliError::other)?,
     };
     let chart = current.chart["metadata"]["name"]
@@ -206,7 +223,7 @@ async fn prepare_upgrade(
             .await
             .map_err(CliError::other)?;
     }
-    Ok(())
+    Ok(current.config)
 }
 
 fn group_of(value: Option<&Value>) -> String {

@@ -158,6 +158,44 @@ async fn helm_and_bootstrap_manage_the_same_release_and_its_crds() -> Result<(),
     Ok(())
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn host_network_values_last_until_a_flag_names_them() -> Result<(), Error> {
+    let stage = Stage::new("host").await?;
+    let (namespace, group) = (&stage.namespace, &stage.group);
+    let bootstrap = |more: &str| {
+        stage.kubepkg(&words(&format!(
+            "bootstrap --no-wait -n {namespace} --image=localhost/operator:1 --set=apiGroup={group},crds.install=false {more}"
+        )))
+    };
+    let path = "jsonpath={.spec.replicas} {.spec.strategy.rollingUpdate.maxSurge} {..hostNetwork} {..dnsPolicy} {..containerPort} {..env[*].value}";
+    for (flags, expected) in [
+        (
+            "--host-network --api-server=[2001:db8::1]:7445",
+            "1 0 true Default 9652 9653 /tmp 2001:db8::1 7445",
+        ),
+        (
+            "--host-network --set=healthPort=99,replicas=3",
+            "3 0 true Default 9652 99 /tmp 2001:db8::1 7445",
+        ),
+        ("--host-network=false", "3 25%  ClusterFirst 8080 99 /tmp"),
+    ] {
+        bootstrap(flags)?.ok()?;
+        let shown = stage.kubectl(&["get", "deployment", "kubepkg-operator", "-o", path])?;
+        assert_eq!(shown.ok()?, expected, "{flags}");
+    }
+    for (flags, expected) in [
+        ("--api-server=https://example.org", "apiServer"),
+        ("--set=metricsPort=99", "must differ"),
+    ] {
+        let refused = bootstrap(flags)?;
+        assert!(
+            refused.code == 1 && refused.err.contains(expected),
+            "{refused:?}"
+        );
+    }
+    Ok(())
+}
+
 #[test]
 fn promtool_accepts_the_alerts() -> Result<(), Error> {
     let script = r#"

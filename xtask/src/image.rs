@@ -1,102 +1,141 @@
-//! `cargo xtask image`: writes the operator's container image as an OCI image layout, without a container engine.
-//!
-//! The same inputs give the same digest: files have no timestamps and a fixed order.
+//! `cargo xtask image`: writes the operator's container image as an OCI image layout and pushes it, without a container engine.
 
-use std::io::Write as _;
+pub(crate) mod layout;
+pub(crate) mod programs;
+
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
-use flate2::Compression;
-use flate2::write::GzEncoder;
-use oci_spec::image::{ANNOTATION_REF_NAME, MediaType};
-use serde_json::{Value, json};
-use sha2::{Digest as _, Sha256};
+use serde_json::json;
 
-use crate::run::{Failure, Result, built, cargo, file};
+use self::layout::{Entry, Image, Layer};
+use crate::run::{self, Failure, Result, built, cargo, file};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
-const OPERATOR: &str = "usr/bin/kubepkg-operator";
+const OPERATOR: &str = "/usr/bin/kubepkg-operator";
 const CA_ROOTS: &str = "/etc/ssl/certs/ca-certificates.crt";
-/// The size budget of the compressed release image, without nelm.
-const MAX_BYTES: u64 = 30_000_000;
+/// The size budget of the compressed layer with the release operator, without nelm.
+const MAX_BYTES: usize = 30_000_000;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Arguments {
     /// Directory of the OCI image layout
     #[arg(long, value_name = "DIR", default_value = "target/image")]
     out: PathBuf,
-    /// Use this statically linked operator instead of building one
+    /// Also push the image to HOST/PATH:TAG, with the logins of Docker
+    #[arg(long, value_name = "REF")]
+    push: Option<String>,
+    /// Push without TLS
+    #[arg(long, requires = "push")]
+    plain_http: bool,
+    /// Use this operator instead of building one
     #[arg(long, value_name = "FILE")]
     binary: Option<PathBuf>,
     /// Linux target to build for, such as aarch64-unknown-linux-musl
     #[arg(long, value_name = "TRIPLE", conflicts_with = "binary")]
     target: Option<String>,
-    /// Add this statically linked nelm, for the werf backend
+    /// Add this nelm, for the werf backend
     #[arg(long, value_name = "FILE")]
     nelm: Option<PathBuf>,
+    /// Leave out this machine's git, ssh and sh, which only drafts need
+    #[arg(long)]
+    no_git: bool,
+    /// Do not compress the layers, which is slow for a debug build
+    #[arg(long, requires = "binary")]
+    uncompressed: bool,
     /// PEM bundle of the certificate authorities that the image trusts
     #[arg(long, value_name = "FILE", default_value = CA_ROOTS)]
     ca_roots: PathBuf,
 }
 
-/// A path in the image, its mode and its content. The path of a directory ends with a slash.
-type Entry<'a> = (&'a str, u32, &'a [u8]);
-
 pub(crate) fn run(arguments: &Arguments) -> Result<()> {
-    let roots = read(&arguments.ca_roots)?;
-    if !String::from_utf8_lossy(&roots).contains("BEGIN CERTIFICATE") {
-        return Err(Failure::Message(format!(
-            "{} has no PEM certificates",
-            arguments.ca_roots.display()
-        )));
-    }
-    let (operator, architecture) = match &arguments.binary {
-        Some(binary) => executable(binary)?,
-        None => executable(&build(arguments.target.as_deref())?)?,
+    // What can fail quickly comes before the release build.
+    let mut operator = system_files(&arguments.ca_roots)?;
+    let git = (!arguments.no_git).then(programs::git).transpose()?;
+    let binary = match &arguments.binary {
+        Some(binary) => binary.clone(),
+        None => build(arguments.target.as_deref())?,
     };
-    let nelm = arguments.nelm.as_deref().map(executable).transpose()?;
-    let mut entries: Vec<Entry<'_>> = vec![
-        ("etc/", 0o755, b""),
-        // The resolvers that a static glibc has built in.
-        (
-            "etc/nsswitch.conf",
-            0o644,
-            b"hosts: files dns\npasswd: files\n",
-        ),
-        (
-            "etc/passwd",
-            0o644,
-            b"nonroot:x:65532:65532::/tmp:/sbin/nologin\n",
-        ),
-        ("etc/ssl/", 0o755, b""),
-        ("etc/ssl/certs/", 0o755, b""),
-        (CA_ROOTS.trim_start_matches('/'), 0o644, &roots),
-        ("tmp/", 0o1777, b""),
-        ("usr/", 0o755, b""),
-        ("usr/bin/", 0o755, b""),
-        (OPERATOR, 0o755, &operator),
-    ];
-    if let Some((nelm, built_for)) = &nelm {
-        if *built_for != architecture {
+    let architecture = programs::add(&mut operator, OPERATOR, &binary)?;
+    if let Some(nelm) = &arguments.nelm {
+        let built_for = programs::add(&mut operator, "/usr/bin/nelm", nelm)?;
+        if built_for != architecture {
             return Err(Failure::Message(format!(
                 "nelm is built for {built_for}, the operator for {architecture}"
             )));
         }
-        entries.push(("usr/bin/nelm", 0o755, nelm));
     }
-    let size = write_layout(&arguments.out, architecture, &entries)
-        .map_err(file("write", &arguments.out))?;
-    let out = arguments.out.display();
+    let mut layers = Vec::new();
+    match git {
+        Some((layer, built_for)) if built_for == architecture => layers.push(layer),
+        Some((_, built_for)) => eprintln!(
+            "warning: the image cannot run drafts: this machine's git is built for {built_for}; use the Dockerfile"
+        ),
+        None => {}
+    }
+    layers.push(operator);
+    let image = Image {
+        architecture,
+        config: json!({
+            "User": "65532:65532",
+            "Entrypoint": [OPERATOR],
+            "Env": [
+                "PATH=/usr/bin",
+                "HOME=/tmp",
+                format!("LD_LIBRARY_PATH={}", programs::LIBRARIES),
+                "GIT_EXEC_PATH=/usr/bin",
+                format!("GIT_SSL_CAINFO={CA_ROOTS}"),
+            ],
+        }),
+        layers: &layers,
+        compress: !arguments.uncompressed,
+    };
+    let out = &arguments.out;
+    let sizes = image.write(out).map_err(file("write", out))?;
+    let kilobytes = sizes.iter().sum::<usize>() / 1000;
     println!(
-        "wrote {out}: linux/{architecture}, {} kB compressed",
-        size / 1000
+        "wrote {}: linux/{architecture}, {kilobytes} kB",
+        out.display()
     );
-    println!("next: skopeo copy oci:{out} docker://REGISTRY/kubepkg-operator:{VERSION}");
-    if size > MAX_BYTES && arguments.binary.is_none() && nelm.is_none() {
+    if sizes.last() > Some(&MAX_BYTES) && arguments.binary.is_none() && arguments.nelm.is_none() {
         return Err(Failure::Message(format!(
-            "the image exceeds its budget of {MAX_BYTES} bytes"
+            "the operator's layer exceeds its budget of {MAX_BYTES} bytes"
         )));
     }
-    Ok(())
+    match &arguments.push {
+        Some(reference) => push(out, reference, arguments.plain_http),
+        None => Ok(()),
+    }
+}
+
+/// Runs an example of `kubepkg-source`, so that this tool need not compile the registry client.
+fn push(layout: &Path, reference: &str, plain_http: bool) -> Result<()> {
+    let build = ["build", "--quiet", "--workspace", "--example=push_image"];
+    run::run(cargo().args(build), "")?;
+    let mut push = Command::new(built()?.join("examples/push_image"));
+    push.arg(layout).arg(reference);
+    run::run(push.args(plain_http.then_some("--plain-http")), "")
+}
+
+fn system_files(ca_roots: &Path) -> Result<Layer> {
+    let roots = read(ca_roots)?;
+    if !String::from_utf8_lossy(&roots).contains("BEGIN CERTIFICATE") {
+        return Err(Failure::Message(format!(
+            "{} has no PEM certificates",
+            ca_roots.display()
+        )));
+    }
+    let mut layer = Layer::default();
+    layer.add(CA_ROOTS, Entry::File(0o644, roots));
+    layer.add("/tmp", Entry::Directory(0o1777));
+    for (path, text) in [
+        // The resolvers that glibc has built in.
+        ("/etc/nsswitch.conf", "hosts: files dns\npasswd: files\n"),
+        ("/etc/passwd", "nonroot:x:65532:65532::/tmp:/sbin/nologin\n"),
+    ] {
+        layer.add(path, Entry::File(0o644, text.into()));
+    }
+    Ok(layer)
 }
 
 fn read(path: &Path) -> Result<Vec<u8>> {
@@ -114,115 +153,14 @@ fn build(target: Option<&str>) -> Result<PathBuf> {
         "--bin=kubepkg-operator",
     ]);
     command.args(target.map(|target| format!("--target={target}")));
-    crate::run::run(command.args(["--", "-Ctarget-feature=+crt-static"]), "")?;
+    run::run(command.args(["--", "-Ctarget-feature=+crt-static"]), "")?;
     Ok(built()?
         .with_file_name(target.unwrap_or_default())
         .join("release/kubepkg-operator"))
 }
 
-/// The content and architecture of a program that can run in an otherwise empty image.
-fn executable(path: &Path) -> Result<(Vec<u8>, &'static str)> {
-    let content = read(path)?;
-    let architecture = static_architecture(&content).ok_or_else(|| {
-        Failure::Message(format!(
-            "{} is not a statically linked Linux executable for amd64 or arm64",
-            path.display()
-        ))
-    })?;
-    Ok((content, architecture))
-}
-
-/// Reads a little-endian ELF64 header; `None` for anything else, or if the program needs a dynamic loader.
-fn static_architecture(elf: &[u8]) -> Option<&'static str> {
-    const PT_INTERP: usize = 3;
-    let number = |at: usize, length: usize| {
-        let bytes = elf.get(at..)?.get(..length)?.iter();
-        Some(bytes.rfold(0, |sum, byte| sum << 8 | usize::from(*byte)))
-    };
-    elf.strip_prefix(b"\x7fELF\x02\x01")?;
-    let (machine, table, entry_size, entries) = (
-        number(18, 2)?,
-        number(32, 8)?,
-        number(54, 2)?,
-        number(56, 2)?,
-    );
-    for index in 0..entries {
-        number(table.checked_add(index * entry_size)?, 4).filter(|kind| *kind != PT_INTERP)?;
-    }
-    match machine {
-        62 => Some("amd64"),
-        183 => Some("arm64"),
-        _ => None,
-    }
-}
-
-/// Writes the blobs and then the index, so that an interrupted run leaves the previous image. Returns the layer's size.
-fn write_layout(out: &Path, architecture: &str, entries: &[Entry<'_>]) -> std::io::Result<u64> {
-    let blobs = out.join("blobs/sha256");
-    std::fs::create_dir_all(&blobs)?;
-    let blob = |media_type: MediaType, content: &[u8]| -> std::io::Result<Value> {
-        let hex = sha256(content);
-        std::fs::write(blobs.join(&hex), content)?;
-        Ok(
-            json!({ "mediaType": media_type, "digest": format!("sha256:{hex}"), "size": content.len() }),
-        )
-    };
-    let archive = archive(entries)?;
-    let mut layer = GzEncoder::new(Vec::new(), Compression::default());
-    layer.write_all(&archive)?;
-    let layer = layer.finish()?;
-    let config = json!({
-        "architecture": architecture,
-        "os": "linux",
-        "config": {
-            "User": "65532:65532",
-            "Entrypoint": [format!("/{OPERATOR}")],
-            "Env": ["PATH=/usr/bin", "HOME=/tmp"],
-        },
-        "rootfs": { "type": "layers", "diff_ids": [format!("sha256:{}", sha256(&archive))] },
-    });
-    let manifest = json!({
-        "schemaVersion": 2,
-        "mediaType": MediaType::ImageManifest,
-        "config": blob(MediaType::ImageConfig, config.to_string().as_bytes())?,
-        "layers": [blob(MediaType::ImageLayerGzip, &layer)?],
-    });
-    let mut image = blob(MediaType::ImageManifest, manifest.to_string().as_bytes())?;
-    image["annotations"] = json!({ ANNOTATION_REF_NAME: VERSION });
-    let index =
-        json!({ "schemaVersion": 2, "mediaType": MediaType::ImageIndex, "manifests": [image] });
-    std::fs::write(out.join("oci-layout"), r#"{"imageLayoutVersion":"1.0.0"}"#)?;
-    std::fs::write(out.join("index.json"), index.to_string())?;
-    Ok(layer.len() as u64)
-}
-
-fn archive(entries: &[Entry<'_>]) -> std::io::Result<Vec<u8>> {
-    let mut archive = tar::Builder::new(Vec::new());
-    for &(path, mode, content) in entries {
-        let mut header = tar::Header::new_ustar();
-        header.set_entry_type(if path.ends_with('/') {
-            tar::EntryType::Directory
-        } else {
-            tar::EntryType::Regular
-        });
-        header.set_mode(mode);
-        header.set_uid(0);
-        header.set_gid(0);
-        header.set_size(content.len() as u64);
-        archive.append_data(&mut header, path, content)?;
-    }
-    archive.into_inner()
-}
-
-fn sha256(content: &[u8]) -> String {
-    let hash: [u8; 32] = Sha256::digest(content).into();
-    hash.map(|byte| format!("{byte:02x}")).concat()
-}
-
 #[cfg(test)]
 mod tests {
-    use std::process::Command;
-
     use super::*;
     use crate::run::output;
 
@@ -238,9 +176,13 @@ mod tests {
         std::fs::write(path("roots"), "-----BEGIN CERTIFICATE-----").unwrap();
         run(&Arguments {
             out: path("image"),
+            push: None,
+            plain_http: false,
             binary: Some(path("program")),
             target: None,
             nelm: Some(path("program")),
+            no_git: true,
+            uncompressed: false,
             ca_roots: path("roots"),
         })
         .unwrap();
@@ -261,11 +203,5 @@ mod tests {
         ] {
             assert!(shown.contains(expected), "{shown}");
         }
-    }
-
-    #[test]
-    fn refuses_a_dynamically_linked_program() {
-        let error = executable(Path::new("/bin/sh")).unwrap_err();
-        assert!(error.to_string().contains("not a statically linked"));
     }
 }

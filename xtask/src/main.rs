@@ -70,7 +70,7 @@ enum Command {
         #[arg(long)]
         no_verify: bool,
     },
-    /// Writes the operator's container image as an OCI image layout.
+    /// Writes the operator's container image as an OCI image layout, and pushes it.
     Image(image::Arguments),
     /// Tests the backends against the real Flux, Argo CD and Nelm; docs/reference/backends.md lists the variables.
     Peers {
@@ -89,6 +89,9 @@ enum Command {
         /// Runs only the tests that need nothing but Rust.
         #[arg(long, conflicts_with = "arguments")]
         quick: bool,
+        /// Runs only the scenarios on real pods: all, or those that the arguments name. Needs root.
+        #[arg(long, conflicts_with = "quick")]
+        node: bool,
         /// Arguments of `cargo test`, such as `-p kubepkg-helm NAME`. With arguments, each test
         /// binary that needs a control plane starts its own; after `--embedded` all of them have the
         /// embedded API server.
@@ -246,6 +249,11 @@ fn main() -> ExitCode {
         Command::Compat => compat::check(),
         Command::Conformance { directory } => conformance::check(&directory),
         Command::Test { quick: true, .. } => suite::quick(),
+        Command::Test {
+            node: true,
+            arguments,
+            ..
+        } => suite::node::test(&arguments),
         Command::Test { arguments, .. } => suite::test(&arguments),
         Command::Assets { clean: true } => assets::clean(),
         Command::Assets { clean: false } => {

@@ -4,6 +4,7 @@
 //! Each binary gets a new control plane, because the CRDs that tests leave behind slow an API server down.
 
 mod binaries;
+pub(crate) mod node;
 mod plane;
 
 use std::ffi::OsString;

@@ -42,6 +42,41 @@ pub(crate) const SEMVER_CHECKS: Tool = Tool(
     &[Cargo("cargo-semver-checks@0.51.0")],
 );
 
+/// What a node with real pods runs. Each string lists the packages of one directory.
+const NODE_DEBIAN: &str = "busybox-static containerd containernetworking-plugins docker-registry git iproute2 nftables \
+    openssh-client openssl runc";
+const NODE_CONDA: &str = "kubernetes-server=1.34 kubernetes-client=1.34 kubernetes-helm=4 etcd=3";
+
+/// Installs the programs of a node, whatever `PATH` has, and returns the directories of the Debian and the conda-forge packages.
+pub(crate) fn for_node() -> Result<(PathBuf, PathBuf)> {
+    let cache = assets::cache()?.join("node");
+    fs::create_dir_all(&cache).map_err(file("create", &cache))?;
+    let ensure = |name: &str, packages: &str, install: &dyn Fn(&Path) -> Result<()>| {
+        let prefix = cache.join(name);
+        // Written last, so that an interrupted installation is repeated.
+        let record = prefix.join(".packages");
+        if fs::read_to_string(&record).ok().as_deref() != Some(packages) {
+            println!("installing {packages}");
+            if prefix.exists() {
+                fs::remove_dir_all(&prefix).map_err(file("remove", &prefix))?;
+            }
+            install(&prefix).map_err(|failure| {
+                Failure::Message(format!("tests on real pods need apt-get and micromamba to install their programs: {failure}"))
+            })?;
+            fs::write(&record, packages).map_err(file("write", &record))?;
+        }
+        Ok::<_, Failure>(prefix)
+    };
+    Ok((
+        ensure("debian", NODE_DEBIAN, &|prefix| {
+            unpack_debian(WITH_DEPENDENCIES, NODE_DEBIAN, prefix)
+        })?,
+        ensure("conda", NODE_CONDA, &|prefix| {
+            Conda(NODE_CONDA).install(prefix).map(drop)
+        })?,
+    ))
+}
+
 /// Installs the programs that are missing and returns a `PATH` that has all of them.
 pub(crate) fn ensure(tools: &[Tool]) -> Result<OsString> {
     let cache = assets::cache()?.join("tools");
@@ -101,17 +136,15 @@ impl Source {
     /// Installs the package below `prefix` and returns the directory of its programs.
     fn install(self, prefix: &Path) -> Result<PathBuf> {
         match self {
-            Debian(package) => return unpack_debian(package, prefix),
+            Debian(package) => {
+                unpack_debian("download", package, prefix)?;
+                return Ok(prefix.join("usr/bin"));
+            }
             Conda(package) => run(
                 Command::new("micromamba")
-                    .args([
-                        "create",
-                        "--quiet",
-                        "--yes",
-                        "--channel=conda-forge",
-                        package,
-                        "--prefix",
-                    ])
+                    .args(["create", "--quiet", "--yes", "--channel=conda-forge"])
+                    .args(package.split(' '))
+                    .arg("--prefix")
                     .arg(prefix),
                 "install micromamba",
             )?,
@@ -131,17 +164,21 @@ impl Source {
     }
 }
 
+/// The `apt-get` command that downloads packages and the dependencies that this machine lacks.
+const WITH_DEPENDENCIES: &str = "install --download-only --reinstall --no-install-recommends";
+
 /// Uses package lists of its own, since the system's may be missing and only root can update them.
-fn unpack_debian(package: &str, prefix: &Path) -> Result<PathBuf> {
+fn unpack_debian(download: &str, packages: &str, prefix: &Path) -> Result<()> {
     let scratch = tempfile::tempdir().map_err(file("create a directory for", prefix))?;
     let script = r#"
-        apt() { apt-get -qq -o Dir::State::lists="$PWD/lists" -o Dir::Cache="$PWD" "$@"; }
-        mkdir -p lists/partial
+        apt() { apt-get -qq -o Dir::State::lists="$PWD/lists" -o Dir::Cache="$PWD" -o Debug::NoLocking=1 "$@"; }
+        mkdir -p lists/partial archives/partial
         apt update
-        apt download "$1"
-        dpkg-deb --extract ./*.deb "$2""#;
+        apt $1 $2
+        for archive in $(find . -name '*.deb'); do dpkg-deb --extract "$archive" "$3"; done"#;
     let mut shell = Command::new("sh");
-    shell.args(["-ec", script, "sh", package]).arg(prefix);
-    run(shell.current_dir(&scratch), "")?;
-    Ok(prefix.join("usr/bin"))
+    shell
+        .args(["-ec", script, "sh", download, packages])
+        .arg(prefix);
+    run(shell.current_dir(&scratch), "")
 }

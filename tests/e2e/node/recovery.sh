@@ -1,7 +1,7 @@
 # One upgrade breaks a StatefulSet, adds a webhook that never answers, and renames the workloads that hold a host port and an
 # exclusive claim. The successors must start, the rollback must restore everything, and the cause must outlive the broken pod.
 start_network
-bootstrap
+bootstrap --set replicas=1
 
 # workload KIND NAME SCRIPT [CONTAINER FIELDS [POD FIELDS]]
 workload() {
@@ -39,7 +39,6 @@ kind: Package
 metadata: {name: shop}
 spec: {upgrade: {timeout: $1}}"
 }
-ready() { kubectl get packages.kubepkg.dev shop -o "jsonpath={.status.conditions[?(@.type=='Ready')].$1}"; }
 runs() { for app; do kubectl wait pod --for=condition=Ready --timeout=0 -l "app=$app" || return; done; }
 
 chart 1 true
@@ -57,17 +56,17 @@ spec: {accessModes: [ReadWriteOncePod], capacity: {storage: 1Mi}, hostPath: {pat
 step install
 offer 1.0.0
 set_timeout 3m
-eventually prints True ready status
+eventually prints True ready shop status
 
 step upgrade
-set_timeout 45s
+set_timeout 60s
 offer 2.0.0
 eventually runs agent-2 files-2
 
 step roll back
-eventually prints UpgradeRolledBack ready reason
+eventually prints UpgradeRolledBack ready shop reason
 kubepkg status shop >status 2>&1 || true
 cat status
 runs db agent-1 files-1
-ready message | grep 'pod default/db-0: .*code 7'
+ready shop message | grep 'pod default/db-0: .*code 7'
 grep -F 'cannot log in with (secret)' status

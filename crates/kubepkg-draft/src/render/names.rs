@@ -16,7 +16,11 @@ const NAMESPACED: &str = "ConfigMap CronJob DaemonSet Deployment EndpointSlice E
 
 pub(super) fn set_namespace(call: &mut Call) -> Outcome {
     let (settings, key) = if call.config["metadata"]["name"] == PACKAGE_CONTEXT {
-        (call.pairs("")?, "name")
+        let context = call.pairs("")?;
+        let has_namespace = context
+            .get("namespace")
+            .is_some_and(|name| !name.is_empty());
+        (context, if has_namespace { "namespace" } else { "name" })
     } else {
         (
             call.settings("", &["namespace", "namespaceMatcher"])?,

@@ -71,6 +71,16 @@ fn set_namespace_skips_cluster_scoped_and_local_resources() {
     assert_eq!(text(&files, "context.yaml"), LOCAL);
 }
 
+/// As the configuration code of kpt's function decides.
+#[test]
+fn set_namespace_prefers_the_namespace_of_a_package_context_to_its_name() {
+    let mut files = input("set-namespace", "configPath: context.yaml");
+    let context = LOCAL.replace("name: shop", "name: shop, namespace: sales");
+    files.insert("context.yaml", context).unwrap();
+    let web = data(&render(&files).unwrap(), "web.yaml");
+    assert_eq!(web["metadata"]["namespace"], "sales");
+}
+
 #[test]
 fn set_labels_reaches_selectors_and_templates() {
     let web = data(&run("set-labels", "configMap: {live: 'yes'}"), "web.yaml");

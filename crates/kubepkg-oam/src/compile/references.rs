@@ -105,6 +105,8 @@ pub(super) fn check(build: &Build, label_key: &str) -> Vec<String> {
                 "CiliumNetworkPolicy.cilium.io" => {
                     index.policy(unit, object, "spec.endpointSelector")
                 }
+                "PodDisruptionBudget.policy" => index.policy(unit, object, "spec.selector"),
+                "OCIRepository.source.toolkit.fluxcd.io" => impossible_tag(object),
                 "Ingress.networking.k8s.io" => index.ingress(object),
                 "Service" => index.service(object),
                 "RoleBinding.rbac.authorization.k8s.io" if !unit.is_component => {
@@ -120,6 +122,18 @@ pub(super) fn check(build: &Build, label_key: &str) -> Vec<String> {
         }
     }
     warnings
+}
+
+fn impossible_tag(repository: &Value) -> Option<String> {
+    let tag = repository.text("spec.ref.tag");
+    // Flux may substitute a variable.
+    let is_possible = tag.contains("${")
+        || tag
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || "_.-".contains(c));
+    (!is_possible).then(|| {
+        format!("has the tag {tag:?}, which no artifact can have; a range belongs in ref.semver")
+    })
 }
 
 fn namespace(object: &Value) -> &str {

@@ -4,6 +4,7 @@ set -euo pipefail
 [ $$ = 1 ] && ! grep -q '^ *0 *0 ' /proc/self/uid_map || { echo "error: run this only through isolate.sh" >&2; exit 1; }
 export STAGE=$1 HOME=$1/clusters/$2 NO_COLOR=1
 export KUBECONFIG=$HOME/kubeconfig
+umask 022
 mkdir -p "$HOME"/{cni,certs.d,logs,work}
 cd "$HOME"
 . "$STAGE/node/cluster/environment.sh"

@@ -180,7 +180,14 @@ async fn host_network_values_last_until_a_flag_names_them() -> Result<(), Error>
         ("--host-network=false", "3 25%  ClusterFirst 8080 99 /tmp"),
     ] {
         bootstrap(flags)?.ok()?;
-        let shown = stage.kubectl(&["get", "deployment", "kubepkg-operator", "-o", path])?;
+        let shown = stage.kubectl(&[
+            "get",
+            "-n",
+            namespace,
+            "deployment/kubepkg-operator",
+            "-o",
+            path,
+        ])?;
         assert_eq!(shown.ok()?, expected, "{flags}");
     }
     for (flags, expected) in [

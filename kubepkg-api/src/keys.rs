@@ -44,6 +44,10 @@ pub const REQUESTED_AT: &str = "kubepkg.dev/requested-at";
 pub const NO_HOOKS: &str = "kubepkg.dev/no-hooks";
 /// On a Package: `"true"`, or the one version it applies to, skips the CRD upgrade safety check.
 pub const ALLOW_UNSAFE_CRD_UPGRADE: &str = "kubepkg.dev/allow-unsafe-crd-upgrade";
+/// On a Package: any value; a new one drops the variant and values that former requirers passed.
+pub const RESET_SHAPE: &str = "kubepkg.dev/reset-shape";
+/// On a Package: an atomic plan or a platform rollback that the operator carries out, as JSON.
+pub const PLAN: &str = "kubepkg.dev/plan";
 
 /// Label on revisions, releases and objects of backends: the package.
 pub const PACKAGE_LABEL: &str = "kubepkg.dev/package";
@@ -79,6 +83,14 @@ pub const STALLED: &str = "Stalled";
 pub const DRIFTED: &str = "Drifted";
 /// Condition of a Package: present and True while it is suspended.
 pub const SUSPENDED: &str = "Suspended";
+/// Condition of an installed Package: False while one of its workloads lacks available pods.
+pub const HEALTHY: &str = "Healthy";
+/// Condition of a Package: present and True after a refused rollback, until the package changes.
+pub const ROLLBACK_REFUSED: &str = "RollbackRefused";
+/// Condition of a Package: present and True after the plan that it led was undone or failed.
+pub const PLAN_FAILED: &str = "PlanFailed";
+/// Condition of a Package: present and True if the backend lacks a protection, which the message names.
+pub const UNPROTECTED: &str = "Unprotected";
 /// Condition of a PackageSet: True while its rollout is stopped after a failure.
 pub const ROLLOUT_PAUSED: &str = "RolloutPaused";
 /// Condition of a Repository: True when its accepted index or root expires soon.

@@ -115,6 +115,18 @@ reasons! {
 }
 
 reasons! {
+    /// Reasons of a Package's `Healthy` condition.
+    HealthReason {
+        /// Every Deployment, StatefulSet and DaemonSet has its pods.
+        WorkloadsAvailable => true,
+        /// The message names the workloads that lack available pods.
+        WorkloadUnavailable => false,
+        /// The workloads cannot be watched; the status is Unknown.
+        HealthUnknown => false,
+    }
+}
+
+reasons! {
     /// Reasons of a PackageSource's `Ready` condition.
     PackageSourceReason {
         /// Every variant is valid.

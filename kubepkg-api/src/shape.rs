@@ -1,16 +1,17 @@
 //! Shaping: the variant and values that packages choose for the packages they require. Shared by plans and the operator.
 //!
 //! A requirement shapes its package unless it is optional or listed in `ignoreDependencies`. Requirers that disagree are
-//! an error; no order or priority picks a winner.
+//! an error; no order or priority picks a winner. What a former requirer passed is kept, below what current ones pass.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use crate::package::PackageSpec;
 use crate::requirement::Requirement;
-use crate::source::{DEFAULT_VARIANT, PackageSourceSpec};
+use crate::source::{DEFAULT_VARIANT, PackageSourceSpec, Variant};
 
 /// The longest value that an error quotes, in bytes.
 const MAX_QUOTED: usize = 64;
@@ -23,7 +24,39 @@ pub struct Member<'a> {
     ignored: &'a [String],
     source: &'a PackageSourceSpec,
     running: &'a str,
+    passes: Passes<'a>,
+    last: Option<&'a PassedBy>,
 }
+
+/// Whose requirements a member passes on.
+#[derive(Clone, Copy, Debug)]
+enum Passes<'a> {
+    /// Those of its source, in the variant that it is shaped to.
+    Source,
+    Running(Option<&'a Variant>),
+}
+
+/// What one requirer passes to a package.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Passed {
+    #[serde(skip_serializing_if = "String::is_empty")]
+    variant: String,
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    values: BTreeMap<String, Map<String, Value>>,
+}
+
+/// Omits the values, which may hold secrets.
+impl fmt::Debug for Passed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Passed")
+            .field("variant", &self.variant)
+            .finish_non_exhaustive()
+    }
+}
+
+/// What a package is passed, by requirer.
+pub type PassedBy = BTreeMap<String, Passed>;
 
 impl<'a> Member<'a> {
     /// The package `name` with its Package and PackageSource.
@@ -43,7 +76,29 @@ impl<'a> Member<'a> {
             ignored,
             source,
             running: "",
+            passes: Passes::Source,
+            last: None,
         }
+    }
+
+    /// Makes it shape others by the variant that runs, if any, because it may not move to its source.
+    #[must_use]
+    pub fn staying_at(mut self, running: Option<&'a Variant>) -> Self {
+        self.passes = Passes::Running(running);
+        self
+    }
+
+    /// Sets its last [`Shape::passed_by`]. It keeps the part of every requirer that no longer requires it.
+    #[must_use]
+    pub fn keeping(mut self, last: Option<&'a PassedBy>) -> Self {
+        self.last = last;
+        self
+    }
+
+    /// What its former requirers passed.
+    fn kept(&self, requests: &[Request<'_>]) -> impl Iterator<Item = (&'a String, &'a Passed)> {
+        let last = self.last.into_iter().flatten();
+        last.filter(|(former, _)| requests.iter().all(|(requirer, ..)| requirer != former))
     }
 
     /// Sets the applied variant. While requirers disagree about the variant, this one keeps shaping other packages.
@@ -60,6 +115,8 @@ pub struct Shape {
     own_variant: String,
     passed_variant: String,
     values: BTreeMap<String, Map<String, Value>>,
+    passed_by: PassedBy,
+    former_requirers: Vec<String>,
 }
 
 /// Omits the values, which may hold secrets.
@@ -93,6 +150,16 @@ impl Shape {
     /// The merged values of all requirers, by component.
     pub fn values(&self) -> &BTreeMap<String, Map<String, Value>> {
         &self.values
+    }
+
+    /// What each requirer passes, including the former ones.
+    pub fn passed_by(&self) -> &PassedBy {
+        &self.passed_by
+    }
+
+    /// The packages whose variant or values are kept although they no longer require this one.
+    pub fn former_requirers(&self) -> &[String] {
+        &self.former_requirers
     }
 
     /// The passed values of `component` with the Package's own merged over them.
@@ -154,8 +221,8 @@ pub enum ShapeError {
     },
 }
 
-/// A requirement with the name of the package that has it.
-type Request<'a> = (&'a str, &'a Requirement);
+/// A package, its requirement, and whether that shapes.
+type Request<'a> = (&'a str, &'a Requirement, bool);
 
 /// The shape of every member, by name. The order of `members` does not matter.
 pub fn shapes<'a>(
@@ -198,36 +265,49 @@ fn first_set<'a>(own: &'a str, passed: &'a str) -> &'a str {
         .unwrap_or(DEFAULT_VARIANT)
 }
 
-/// The shaping requirements on each package when the members run the variants that `previous` chooses.
+/// The requirements on each package when the members run the variants that `previous` chooses.
 fn collect_requests<'a>(
     members: &[Member<'a>],
     previous: &BTreeMap<&'a str, Vec<Request<'a>>>,
 ) -> BTreeMap<&'a str, Vec<Request<'a>>> {
     let mut requests = BTreeMap::<_, Vec<_>>::new();
     for member in members {
-        let on_member = previous.get(member.name).map_or(&[][..], Vec::as_slice);
-        let passed = agreed_variant(member.name, on_member).unwrap_or(member.running);
-        let variant = member.source.variant(first_set(member.variant, passed));
-        for requirement in variant.into_iter().flat_map(|variant| &variant.requires) {
-            if requirement.is_shaping() && !member.ignored.contains(&requirement.package) {
-                requests
-                    .entry(requirement.package.as_str())
-                    .or_default()
-                    .push((member.name, requirement));
+        let variant = match member.passes {
+            Passes::Running(variant) => variant,
+            Passes::Source => {
+                let on_member = previous.get(member.name).map_or(&[][..], Vec::as_slice);
+                let passed = passed_variant(member, on_member).unwrap_or(member.running);
+                member.source.variant(first_set(member.variant, passed))
             }
+        };
+        for requirement in variant.into_iter().flat_map(|variant| &variant.requires) {
+            let shapes = requirement.is_shaping() && !member.ignored.contains(&requirement.package);
+            requests
+                .entry(requirement.package.as_str())
+                .or_default()
+                .push((member.name, requirement, shapes));
         }
     }
     requests
 }
 
-/// The variant that all requirers that name one agree on; empty when none does.
-fn agreed_variant<'a>(package: &str, requests: &[Request<'a>]) -> Result<&'a str, ShapeError> {
-    let mut naming = requests
-        .iter()
-        .copied()
-        .filter(|(_, r)| !r.variant.is_empty());
+fn shaping<'a>(requests: &[Request<'a>]) -> impl Iterator<Item = (&'a str, &'a Requirement)> {
+    let shaping = requests.iter().filter(|(.., shapes)| *shapes);
+    shaping.map(|&(requirer, requirement, _)| (requirer, requirement))
+}
+
+/// The variant that all requirers that name one agree on, else a former requirer's; empty when there is none.
+fn passed_variant<'a>(
+    member: &Member<'a>,
+    requests: &[Request<'a>],
+) -> Result<&'a str, ShapeError> {
+    let package = member.name;
+    let mut naming = shaping(requests).filter(|(_, r)| !r.variant.is_empty());
     let Some((first, chosen)) = naming.next() else {
-        return Ok("");
+        let mut kept = member
+            .kept(requests)
+            .map(|(_, passed)| passed.variant.as_str());
+        return Ok(kept.find(|variant| !variant.is_empty()).unwrap_or_default());
     };
     match naming.find(|(_, other)| other.variant != chosen.variant) {
         None => Ok(&chosen.variant),
@@ -244,21 +324,34 @@ fn shape(member: &Member<'_>, requests: &[Request<'_>]) -> Result<Shape, ShapeEr
         own_variant: member.variant.to_owned(),
         ..Shape::default()
     };
-    let passed = agreed_variant(member.name, requests)?;
+    let passed = passed_variant(member, requests)?;
     if member.variant.is_empty() && passed != DEFAULT_VARIANT {
         passed.clone_into(&mut shape.passed_variant);
     }
     let Some(variant) = member.source.variant(shape.variant()) else {
         return Ok(shape);
     };
+    let has = |component: &str| variant.components.iter().any(|c| c.name == component);
+    for (former, passed) in member.kept(requests) {
+        for (component, values) in passed.values.iter().filter(|(name, _)| has(name)) {
+            merge_values(shape.values.entry(component.clone()).or_default(), values);
+        }
+        shape.passed_by.insert(former.clone(), passed.clone());
+        shape.former_requirers.push(former.clone());
+    }
     let mut seen = BTreeMap::<&str, Vec<(&str, &Map<String, Value>)>>::new();
     // Values that were written for another variant do not apply; that requirement is unmet instead.
-    let applicable = requests
-        .iter()
-        .filter(|(_, r)| r.variant.is_empty() || r.variant == variant.name);
-    for &(requirer, requirement) in applicable {
+    let applicable =
+        shaping(requests).filter(|(_, r)| r.variant.is_empty() || r.variant == variant.name);
+    for (requirer, requirement) in applicable {
+        let passed = shape.passed_by.entry(requirer.to_owned()).or_default();
+        passed.variant.clone_from(&requirement.variant);
         for (component, values) in requirement.passed_values() {
-            if !variant.components.iter().any(|c| c.name == component) {
+            merge_values(
+                passed.values.entry(component.to_owned()).or_default(),
+                values,
+            );
+            if !has(component) {
                 return Err(ShapeError::UnknownComponent {
                     package: member.name.to_owned(),
                     variant: variant.name.clone(),

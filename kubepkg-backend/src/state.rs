@@ -22,6 +22,8 @@ pub enum Feature {
     Handover,
     /// It reports upgrades and rollbacks by other tools.
     ExternalChanges,
+    /// Its objects have Helm's ownership metadata, by which the health of a release's workloads is watched.
+    HelmOwnership,
 }
 
 /// A finished operation in the history of a release.

@@ -1,11 +1,10 @@
 //! Computes the releases of a package and their order, without a cluster.
 
-#![allow(deprecated, reason = "not moved to v1 yet")]
-
 use std::io::{Write as _, stdout};
 
-use kubepkg_api::{ApiGroup, Kind as _, Package, PackageSourceSpec, PackageSpec};
-use kubepkg_controller::package::desired;
+use kubepkg_api::v1::{Package, PackageSourceSpec, PackageSpec};
+use kubepkg_api::{ApiGroup, Kind as _};
+use kubepkg_controller::package::desired_state;
 use serde_json::json;
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -18,7 +17,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         ] }],
     }))?;
     let package = Package::new(&ApiGroup::default(), "shop", PackageSpec::default());
-    for component in desired(&package, &source, &source.variants[0])?.components {
+    for component in desired_state(&package, &source, &source.variants[0])?.components {
         writeln!(stdout(), "{} from {}", component.placement, component.chart)?;
     }
     Ok(())

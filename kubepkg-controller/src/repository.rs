@@ -1,7 +1,7 @@
 //! The Repository controller: keeps every index loaded, and gives each Package a PackageSource from them.
 //!
 //! `subscribe` runs one `refresh` task per Repository and publishes what they accept as a `state::State`.
-//! `select` applies the pure rules in `decide` whenever that state, a Package or a PackageSource changes.
+//! `select` applies the pure rules in `decide` whenever that state, a Package, a PackageSource or a revision changes.
 //! Indexes live in memory only; what protects against rollback is in the Repository's status.
 
 mod context;
@@ -17,6 +17,8 @@ pub use self::context::{Context, Observer};
 pub async fn run(context: Context, shutdown: impl Future<Output = ()>) {
     let (state, changes) = tokio::sync::watch::channel(state::State::default());
     tokio::select! {
+        // A fixed order keeps simulated runs reproducible.
+        biased;
         () = shutdown => {}
         () = Box::pin(subscribe::run(&context, &state)) => {}
         () = Box::pin(select::run(&context, changes)) => {}

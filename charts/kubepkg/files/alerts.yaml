@@ -7,6 +7,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Package {{ $labels.package }} has not been ready for 15 minutes
+      - alert: KubepkgPackageUnhealthy
+        expr: max without (instance, pod) (kubepkg_package_healthy) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A workload of package {{ $labels.package }} has lacked pods for 5 minutes
       - alert: KubepkgUpgradeFailed
         # The second term catches a failure before the first scrape.
         expr: |

@@ -53,6 +53,9 @@ rules:
   - apiGroups: [helm.toolkit.fluxcd.io, source.toolkit.fluxcd.io]
     resources: [helmreleases, ocirepositories, helmrepositories, helmcharts]
     verbs: [get, list, watch, create, update, patch, delete]
+  - apiGroups: [apps]
+    resources: [deployments, statefulsets, daemonsets]
+    verbs: [list, watch]
   {{- end }}
   {{- if eq .Values.backend "argo" }}
   # To refuse a chart whose objects exist already, which Argo CD would take over.

@@ -11,8 +11,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut view = Inventory::default();
     let mut requests = Vec::new();
     for file in read_sources(&paths, &ApiGroup::default())? {
-        view.sources_mut()
-            .insert(file.name.to_string(), file.parse()?);
+        view.sources.insert(file.name.to_string(), file.parse()?);
         requests.push(file.name.into());
     }
     for package in Planner::of(&view).plan(&requests)?.packages() {

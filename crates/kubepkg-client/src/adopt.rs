@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 use crate::error::ClientError;
 use crate::install::Installer;
 use crate::plan::{Action, PlanError, Proposal, Request, Resolved};
-use crate::versions;
+use kubepkg_plan::versions;
 
 /// Where the release of a component is. Parses from `COMPONENT=NAMESPACE/RELEASE`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

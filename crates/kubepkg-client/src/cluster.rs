@@ -123,7 +123,10 @@ impl Cluster {
         let (mut inventory, mut warnings) = self.offered().await?;
         let revisions = self.list::<PackageRevision>(ListParams::default()).await?;
         warnings.extend(revisions.warnings);
-        *inventory.revisions_mut() = revisions.objects;
+        revisions
+            .objects
+            .values()
+            .for_each(|revision| inventory.insert_revision(revision));
         Ok((inventory, warnings))
     }
 
@@ -141,9 +144,9 @@ impl Cluster {
         let packages = self.list::<Package>(ListParams::default()).await?;
         let sources = self.list::<PackageSource>(ListParams::default()).await?;
         let mut inventory = Inventory::default();
-        *inventory.packages_mut() = packages.objects;
-        *inventory.sources_mut() = sources.objects;
-        inventory.served_mut().clone_from(&self.served);
+        inventory.packages = packages.objects;
+        inventory.sources = sources.objects;
+        inventory.served.clone_from(&self.served);
         Ok((inventory, [packages.warnings, sources.warnings].concat()))
     }
 

@@ -138,6 +138,17 @@ pub enum ClientError {
     /// A wait timed out: each pending package with its state.
     #[error("timed out waiting for {}", listed(.0))]
     NotReady(Vec<(String, String)>),
+    /// An atomic plan or a platform rollback that has not ended changes the package.
+    #[error(
+        "package {package} is part of a plan in progress, led by {leader}; wait for it, or cancel it by rolling {leader} back"
+    )]
+    #[non_exhaustive]
+    PlanInProgress {
+        /// The package.
+        package: String,
+        /// The package that carries the plan.
+        leader: String,
+    },
 }
 
 pub(crate) fn failed(action: impl Into<String>) -> impl FnOnce(kube::Error) -> ClientError {

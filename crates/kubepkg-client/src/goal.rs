@@ -8,8 +8,10 @@ use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
-use kubepkg_api::v1::Package;
+use kubepkg_api::v1::{Available, Package};
 use kubepkg_api::{PackageReason, condition, keys};
+use kubepkg_plan::annotation;
+use kubepkg_plan::intent::{Intent, Stage};
 
 /// The end state of a change, for [`Cluster::wait`](crate::Cluster::wait).
 #[derive(Clone, Debug, Default)]
@@ -32,6 +34,15 @@ impl Goals {
         self.0.insert(package.name_any(), goal);
     }
 
+    /// Adds that the operator has answered the rollback or the plan that `package` carries, and that it is then ready.
+    pub(crate) fn expect_success(&mut self, package: &Package, before: Option<&Package>) {
+        self.expect_ready(package, None, before);
+        if let Some(ready) = self.0.remove(&package.name_any()) {
+            self.0
+                .insert(package.name_any(), Goal::Granted(Box::new(ready)));
+        }
+    }
+
     /// Adds that `package` no longer exists.
     pub fn expect_gone(&mut self, package: &Package) {
         self.0
@@ -51,6 +62,8 @@ pub(crate) enum Goal {
         /// By another condition than this one.
         not: Option<Box<Condition>>,
     },
+    /// Its rollback or plan has succeeded, and this goal is reached.
+    Granted(Box<Goal>),
     /// The object with this uid is gone.
     Gone {
         /// The uid.
@@ -97,6 +110,13 @@ pub(crate) fn judge(goal: &Goal, package: Option<&Package>) -> State {
             })
         }
         (Goal::Gone { .. }, _) => State::Reached("removed".to_owned()),
+        (Goal::Granted(_), None) => State::Failed(
+            "the Package is gone; if a failed plan added it, the event PlanFailed says why"
+                .to_owned(),
+        ),
+        (Goal::Granted(goal), Some(package)) => {
+            unanswered(package).unwrap_or_else(|| judge(goal, Some(package)))
+        }
         (Goal::Ready { .. }, None) => State::Failed("the Package is gone".to_owned()),
         (
             Goal::Ready {
@@ -107,6 +127,30 @@ pub(crate) fn judge(goal: &Goal, package: Option<&Package>) -> State {
             Some(package),
         ) => judge_ready(package, *generation, version.as_deref(), not.as_deref()),
     }
+}
+
+/// The state of a package whose rollback or plan has not succeeded, so far or for good.
+fn unanswered(package: &Package) -> Option<State> {
+    if package.annotations().contains_key(keys::ROLLBACK_TO) {
+        return None;
+    }
+    if let Some(intent) = Intent::of(package) {
+        return Some(match intent.stage {
+            Stage::Undone | Stage::Failed => State::Failed(one_line(&intent.message)),
+            Stage::Undoing if intent.message.is_empty() => {
+                State::Waiting("rolling back".to_owned())
+            }
+            Stage::Undoing => {
+                State::Waiting(format!("undoing the plan: {}", one_line(&intent.message)))
+            }
+            _ => State::Waiting(format!(
+                "applying the plan; {}",
+                ready(package).map(said).unwrap_or_default()
+            )),
+        });
+    }
+    let refusal = condition::find(&package.status.as_ref()?.conditions, keys::ROLLBACK_REFUSED)?;
+    Some(State::Failed(said(refusal)))
 }
 
 fn judge_ready(
@@ -130,6 +174,16 @@ fn judge_ready(
     let text = said(condition);
     let status = package.status.clone().unwrap_or_default();
     if condition.status == "True" {
+        let held_back = status
+            .available
+            .as_ref()
+            .filter(|available| Some(available.version.as_str()) == version);
+        if let Some(Available {
+            version, held_by, ..
+        }) = held_back.filter(|available| available.version != status.version)
+        {
+            return State::Stuck(format!("{version} is held back: {held_by}"));
+        }
         return match version {
             Some(wanted) if wanted != status.version => State::Waiting(format!(
                 "running {}, waiting for {wanted}",
@@ -156,6 +210,39 @@ fn judge_ready(
 /// A Package's `Ready` condition.
 pub(crate) fn ready(package: &Package) -> Option<&Condition> {
     condition::find(&package.status.as_ref()?.conditions, keys::READY)
+}
+
+pub(crate) fn reason(package: &Package) -> Option<PackageReason> {
+    ready(package)?.reason.parse().ok()
+}
+
+/// Whether the package's last revision failed.
+pub(crate) fn needs_retry(package: &Package) -> bool {
+    use PackageReason::{RollbackFailed, UpgradeFailed, UpgradeRolledBack};
+    matches!(
+        reason(package),
+        Some(UpgradeFailed | UpgradeRolledBack | RollbackFailed)
+    )
+}
+
+/// A new value for an annotation whose every change is a request.
+pub(crate) fn next_token(package: &Package, key: &str) -> String {
+    let numbers = package.status.iter().flat_map(|status| {
+        let history = status.history.iter().map(|entry| entry.revision);
+        history.chain([status.current_revision])
+    });
+    let token = format!("after-revision-{}", numbers.max().unwrap_or_default());
+    match annotation(package, key).strip_prefix(&token) {
+        Some(suffix) => format!(
+            "{token}.{}",
+            suffix
+                .trim_start_matches('.')
+                .parse()
+                .unwrap_or(1_u64)
+                .saturating_add(1)
+        ),
+        None => token,
+    }
 }
 
 /// Whether the Package is ready at its current generation.

@@ -9,7 +9,7 @@ use crate::edit::check_stored;
 use crate::error::ClientError;
 use crate::files::SourceFile;
 use crate::goal::Goals;
-use crate::inventory::{Inventory, repository_of};
+use crate::inventory::{Inventory, dependency_reason, repository_of};
 use crate::plan::{Planner, Proposal, Resolved};
 use crate::repositories::Repositories;
 
@@ -18,11 +18,11 @@ use crate::repositories::Repositories;
 pub struct Installer {
     pub(crate) cluster: Cluster,
     pub(crate) repositories: Repositories,
-    before: Inventory,
+    pub(crate) before: Inventory,
     /// With the sources from files.
     pub(crate) view: Inventory,
     pub(crate) profile: OperatorProfile,
-    changed_files: Vec<SourceFile>,
+    pub(crate) changed_files: Vec<SourceFile>,
     warnings: Vec<String>,
 }
 
@@ -68,7 +68,7 @@ impl Installer {
         }) {
             self.changed_files.push(file);
         }
-        self.view.sources_mut().insert(name, checked);
+        self.view.sources.insert(name, checked);
         Ok(())
     }
 
@@ -105,13 +105,14 @@ impl Installer {
         Planner::of(&self.view)
             .before(&self.before)
             .operator(&self.profile)
+            .outages(&self.repositories.outages)
             .catalog(self.repositories.catalog())
     }
 
     /// Has the server validate every write of a plan from [`Installer::planner`], without changing anything.
     ///
     /// # Errors
-    /// [`ClientError::Suspended`], [`ClientError::Request`] or [`ClientError::Stale`].
+    /// [`ClientError::Suspended`], [`ClientError::PlanInProgress`], [`ClientError::Request`] or [`ClientError::Stale`].
     pub async fn check(&self, proposal: &Proposal) -> Result<(), ClientError> {
         for Resolved {
             name,
@@ -129,6 +130,12 @@ impl Installer {
             if changes && spec.suspend {
                 return Err(ClientError::Suspended(name.clone()));
             }
+            if let Some(leader) = self.view.leader_of(name).filter(|_| changes) {
+                return Err(ClientError::PlanInProgress {
+                    package: name.clone(),
+                    leader: leader.to_owned(),
+                });
+            }
         }
         self.write(proposal, true).await.map(drop)
     }
@@ -142,7 +149,11 @@ impl Installer {
         self.write(proposal, false).await
     }
 
-    async fn write(&self, proposal: &Proposal, dry_run: bool) -> Result<Goals, ClientError> {
+    pub(crate) async fn synchronize(
+        &self,
+        proposal: &Proposal,
+        dry_run: bool,
+    ) -> Result<(), ClientError> {
         if proposal
             .packages()
             .iter()
@@ -152,6 +163,11 @@ impl Installer {
                 .synchronize(&self.cluster, dry_run)
                 .await?;
         }
+        Ok(())
+    }
+
+    async fn write(&self, proposal: &Proposal, dry_run: bool) -> Result<Goals, ClientError> {
+        self.synchronize(proposal, dry_run).await?;
         for file in &self.changed_files {
             self.cluster
                 .write_source(file.name.as_str(), &file.document, dry_run)
@@ -196,7 +212,12 @@ impl Installer {
             return Ok(package.clone());
         }
         let edit = |now: &mut Package| {
-            if (now.uid(), &now.spec) != (package.uid(), &package.spec) {
+            // The operator moves a dependency's constraint along with its requirers, which are written first.
+            let mut expected = package.spec.clone();
+            if dependency_reason(now).is_some() {
+                expected.version.clone_from(&now.spec.version);
+            }
+            if (now.uid(), &now.spec) != (package.uid(), &expected) {
                 return Err(ClientError::Stale(resolved.name.clone()));
             }
             resolved.write_to(now);

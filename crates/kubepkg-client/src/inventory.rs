@@ -1,20 +1,28 @@
-//! What a plan is made from: the Packages and PackageSources of a cluster and the group versions it serves, as
-//! plain data.
+//! What a plan is made from: a cluster's Packages, PackageSources and revisions, and the group versions it serves.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
+use std::ops::{Deref, DerefMut};
 
-use kubepkg_api::conflict::Party;
-use kubepkg_api::v1::{Package, PackageRevision, PackageSource};
-use kubepkg_api::{Capability, DEFAULT_VARIANT, Requirement, Variant, keys};
+use kubepkg_plan::Snapshot;
+pub(crate) use kubepkg_plan::{dependency_reason, repository_of, serves, stays};
 
-/// What a cluster requests, is offered and runs. The default is an empty cluster.
+/// What a cluster requests, is offered and runs: the [`Snapshot`] that the operator decides from too. The default is an
+/// empty cluster.
 #[derive(Clone, Debug, Default)]
-pub struct Inventory {
-    pub(crate) packages: BTreeMap<String, Package>,
-    pub(crate) sources: BTreeMap<String, PackageSource>,
-    pub(crate) revisions: BTreeMap<String, PackageRevision>,
-    pub(crate) served: BTreeSet<String>,
+pub struct Inventory(pub(crate) Snapshot);
+
+impl Deref for Inventory {
+    type Target = Snapshot;
+
+    fn deref(&self) -> &Snapshot {
+        &self.0
+    }
+}
+
+impl DerefMut for Inventory {
+    fn deref_mut(&mut self) -> &mut Snapshot {
+        &mut self.0
+    }
 }
 
 /// What a [`Planner`](crate::Planner) can borrow.
@@ -29,183 +37,11 @@ impl AsInventory for Inventory {
 }
 
 impl Inventory {
-    /// Packages by name, including those that are being deleted.
-    pub fn packages(&self) -> &BTreeMap<String, Package> {
-        &self.packages
-    }
-
-    /// Changes [`Self::packages`].
-    pub fn packages_mut(&mut self) -> &mut BTreeMap<String, Package> {
-        &mut self.packages
-    }
-
-    /// PackageSources by name.
-    pub fn sources(&self) -> &BTreeMap<String, PackageSource> {
-        &self.sources
-    }
-
-    /// Changes [`Self::sources`].
-    pub fn sources_mut(&mut self) -> &mut BTreeMap<String, PackageSource> {
-        &mut self.sources
-    }
-
-    /// PackageRevisions by name.
-    pub fn revisions(&self) -> &BTreeMap<String, PackageRevision> {
-        &self.revisions
-    }
-
-    /// Changes [`Self::revisions`].
-    pub fn revisions_mut(&mut self) -> &mut BTreeMap<String, PackageRevision> {
-        &mut self.revisions
-    }
-
-    /// Served group versions, as `<group>/<version>`.
-    pub fn served(&self) -> &BTreeSet<String> {
-        &self.served
-    }
-
-    /// Changes [`Self::served`].
-    pub fn served_mut(&mut self) -> &mut BTreeSet<String> {
-        &mut self.served
-    }
-
-    /// Whether a Package of this name exists and stays.
-    pub fn is_installed(&self, name: &str) -> bool {
-        self.packages.get(name).is_some_and(stays)
-    }
-
-    /// Whether the operator reports the package as suspended.
-    pub fn is_suspended(&self, name: &str) -> bool {
-        let status = self
-            .packages
-            .get(name)
-            .and_then(|package| package.status.as_ref());
-        status.is_some_and(|status| {
-            kubepkg_api::condition::is_true(&status.conditions, keys::SUSPENDED)
-        })
-    }
-
-    /// The version that a Package runs: the applied one, else the one of its source.
-    pub fn installed_version(&self, name: &str) -> Option<String> {
-        let package = self.packages.get(name)?;
-        let applied = package
-            .status
-            .as_ref()
-            .map(|status| status.version.clone())
-            .filter(|version| !version.is_empty());
-        applied.or_else(|| {
-            Some(
-                self.sources
-                    .get(name)?
-                    .spec
-                    .version_or_unversioned()
-                    .to_owned(),
-            )
-        })
-    }
-
-    /// The variant of a package's source that its Package runs.
-    pub fn installed_variant(&self, name: &str) -> Option<&Variant> {
-        let package = self.packages.get(name)?;
-        let applied = package
-            .status
-            .as_ref()
-            .map(|status| status.variant.as_str())
-            .unwrap_or_default();
-        let chosen = [package.spec.variant.as_str(), applied]
-            .into_iter()
-            .find(|variant| !variant.is_empty());
-        self.sources
-            .get(name)?
-            .spec
-            .variant(chosen.unwrap_or(DEFAULT_VARIANT))
-    }
-
-    /// What an installed package needs: the requirements of its variant that are not optional and that it does
-    /// not ignore.
-    pub fn installed_needs(&self, name: &str) -> Vec<Requirement> {
-        let Some(package) = self.packages.get(name) else {
-            return Vec::new();
-        };
-        self.installed_variant(name)
-            .map_or_else(Vec::new, |variant| needs(package, variant))
-    }
-
-    /// The installed packages that need a package, by name or for a capability, with that requirement.
-    pub(crate) fn requirers<'a>(
-        &'a self,
-        name: &'a str,
-    ) -> impl Iterator<Item = (&'a str, Requirement)> {
-        let others = self
-            .packages
-            .keys()
-            .filter(move |other| *other != name && self.is_installed(other));
-        let needs = others.flat_map(|other| {
-            self.installed_needs(other)
-                .into_iter()
-                .map(|need| (other.as_str(), need))
-        });
-        needs.filter(move |(_, need)| need.package == name || self.provides(name, &need.capability))
-    }
-
     /// The installed package whose name is most like `name`, if any is.
     pub fn nearest(&self, name: &str) -> Option<String> {
         crate::suggest::similar(name, self.packages.keys().map(String::as_str))
             .into_iter()
             .next()
-    }
-
-    /// Whether a package's source offers this name or capability.
-    pub fn provides(&self, package: &str, capability: &str) -> bool {
-        package == capability
-            || self
-                .sources
-                .get(package)
-                .is_some_and(|source| Party::of(package, &source.spec).offers(capability))
-    }
-
-    /// Whether the API server itself provides the capability.
-    pub fn serves(&self, capability: &str) -> bool {
-        serves(&self.served, capability)
-    }
-}
-
-/// The requirements of a variant that a Package has to have met.
-fn needs(package: &Package, variant: &Variant) -> Vec<Requirement> {
-    let mut needs = variant.requirements();
-    needs.retain(|need| !need.optional && !package.spec.ignores(need));
-    needs
-}
-
-/// Whether a Package is not being deleted.
-pub(crate) fn stays(package: &Package) -> bool {
-    package.metadata.deletion_timestamp.is_none()
-}
-
-/// Why a Package was installed along with others; `None` for one that someone asked for.
-pub(crate) fn dependency_reason(package: &Package) -> Option<&str> {
-    package
-        .metadata
-        .annotations
-        .as_ref()?
-        .get(keys::DEPENDENCY)
-        .map(String::as_str)
-}
-
-/// The repository that a PackageSource came from; `None` for a hand-written one.
-pub(crate) fn repository_of(source: &PackageSource) -> Option<&str> {
-    source
-        .metadata
-        .labels
-        .as_ref()?
-        .get(keys::REPOSITORY_LABEL)
-        .map(String::as_str)
-}
-
-pub(crate) fn serves(served: &BTreeSet<String>, capability: &str) -> bool {
-    match Capability::new(capability) {
-        Ok(Capability::Api(group_version)) => served.contains(&group_version.to_string()),
-        Ok(Capability::Plain(_)) | Err(_) => false,
     }
 }
 

@@ -7,6 +7,7 @@
 
 mod adopt;
 mod assignments;
+mod atomic;
 mod cluster;
 mod compat;
 pub mod draft;
@@ -31,7 +32,6 @@ mod status;
 mod suggest;
 mod tree;
 mod values;
-mod versions;
 mod wait;
 
 pub use adopt::{AdoptedComponent, Adoption, FoundRelease, Placement};
@@ -44,6 +44,8 @@ pub use goal::{Goals, State};
 pub use install::Installer;
 pub use inventory::Inventory;
 pub use kubepkg_backend::{FieldChange, ObjectAction, ObjectChange};
+pub use kubepkg_plan::rollback::{Plan as RollbackPlan, Step as RollbackStep};
+pub use kubepkg_plan::{MemberState, Record, Snapshot};
 pub use lock::Lock;
 pub use operations::{RemoveOptions, Rollback};
 pub use plan::{Planner, Proposal, Resolved, resolve};

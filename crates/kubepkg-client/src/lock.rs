@@ -41,7 +41,7 @@ impl Lock {
 impl Locked {
     /// The constraint that only this version satisfies.
     pub(crate) fn constraint(&self) -> String {
-        crate::versions::exactly(&self.version)
+        kubepkg_plan::versions::exactly(&self.version)
     }
 
     /// The value of `spec.variant`.

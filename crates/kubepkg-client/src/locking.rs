@@ -4,6 +4,7 @@ use std::path::Path;
 
 use kubepkg_api::v1::PackageSpec;
 use kubepkg_api::{DEFAULT_VARIANT, PackageName, PackageSourceSpec, keys, spec_digest};
+use kubepkg_plan::Supply;
 
 use crate::error::ClientError;
 use crate::files;
@@ -16,35 +17,32 @@ impl Lock {
     /// Locks what a cluster runs.
     ///
     /// # Errors
-    /// [`ClientError::Lock`] if a package is not ready at the version of its PackageSource, or has an unpinned chart.
+    /// [`ClientError::Lock`] if a package is not ready, or has an unpinned chart.
     pub fn of_running(view: &Inventory) -> Result<Self, ClientError> {
-        let entries = view
-            .packages
-            .iter()
-            .filter(|(_, package)| stays(package))
-            .map(
-                |(name, package)| match (view.sources.get(name), &package.status) {
-                    (Some(source), Some(status))
-                        if is_ready(package)
-                            && status.version == source.spec.version_or_unversioned() =>
-                    {
-                        let variant = view
-                            .installed_variant(name)
-                            .map_or(DEFAULT_VARIANT, |variant| &variant.name);
-                        entry(
-                            name,
-                            &source.spec,
-                            &package.spec,
-                            variant,
-                            dependency_reason(package),
-                        )
-                    }
-                    _ => Err(refusal(
-                        name,
-                        "it is not ready at the version of its PackageSource",
-                    )),
-                },
-            );
+        let supply = Supply::new(view, None, &[]);
+        let staying = view.packages.iter().filter(|(_, package)| stays(package));
+        let entries = staying.map(|(name, package)| {
+            let version = package
+                .status
+                .as_ref()
+                .map(|status| status.version.as_str());
+            let source = supply.running(name).or_else(|| supply.stored(name));
+            let source =
+                source.filter(|source| is_ready(package) && Some(source.version()) == version);
+            let source = source.ok_or_else(|| {
+                refusal(name, "it is not ready at a version whose source is known")
+            })?;
+            let variant = view
+                .installed_variant(name)
+                .map_or(DEFAULT_VARIANT, |variant| &variant.name);
+            entry(
+                name,
+                source.spec,
+                &package.spec,
+                variant,
+                dependency_reason(package),
+            )
+        });
         Ok(Self {
             lock_version: Self::VERSION,
             packages: entries.collect::<Result<_, _>>()?,

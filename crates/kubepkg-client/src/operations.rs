@@ -1,15 +1,20 @@
-//! Operations on installed packages: history, rollback, suspension and removal.
+//! Operations on installed packages: history, rollback, retry, suspension and removal.
+
+use std::collections::BTreeSet;
 
 use kube::ResourceExt as _;
+use kube::api::PropagationPolicy;
 use kubepkg_api::keys;
-use kubepkg_api::v1::{Package, PackageRevision};
+use kubepkg_api::v1::{Package, PackageRevision, VolumePolicy};
+use kubepkg_plan::intent::{Intent, Stage};
+use kubepkg_plan::rollback::Plan;
 
 use crate::cluster::Cluster;
 use crate::error::ClientError;
-use crate::goal::Goals;
+use crate::goal::{Goals, needs_retry, next_token};
 use crate::inventory::Inventory;
 use crate::removal::Removed;
-use crate::revisions;
+use crate::revisions::RollbackError;
 
 /// A requested rollback.
 #[derive(Clone, Debug)]
@@ -23,16 +28,25 @@ pub struct Rollback {
     pub goals: Goals,
     /// One line for each revision that could not be read.
     pub warnings: Vec<String>,
+    /// The packages that go back, and the risks.
+    pub plan: Plan,
+    /// It undoes an atomic plan in progress.
+    pub undoes_plan: bool,
 }
 
 /// How packages are removed.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "the options are independent")]
 pub struct RemoveOptions {
     /// Validate on the server without deleting.
     pub dry_run: bool,
     /// Skip the charts' delete hooks, also for a removal that has already started.
     pub no_hooks: bool,
+    /// Keep the packages' volumes.
+    pub keep_volumes: bool,
+    /// Stop managing the packages, and leave everything running.
+    pub orphan: bool,
 }
 
 impl Cluster {
@@ -52,7 +66,8 @@ impl Cluster {
         Ok((revisions, warnings))
     }
 
-    /// Asks the operator to restore a revision: by default the newest applied one before the current.
+    /// Asks the operator to restore a revision: by default the last state that worked. A meta package takes its
+    /// members along. Without `to`, an atomic plan in progress that changes the package is undone.
     ///
     /// # Errors
     /// [`ClientError::Rollback`], or as [`Cluster::revision_history`].
@@ -62,13 +77,27 @@ impl Cluster {
         to: Option<i64>,
         dry_run: bool,
     ) -> Result<Rollback, ClientError> {
-        let package = self.existing(name).await?;
-        let (history, warnings) = self.revision_history(name).await?;
-        let from = package
-            .status
-            .as_ref()
-            .map_or(0, |status| status.current_revision);
-        let to = revisions::target(name, &history, from, to)?;
+        let (view, warnings) = self.inventory().await?;
+        let package = view
+            .packages
+            .get(name)
+            .ok_or_else(|| ClientError::NoPackage(name.to_owned()))?;
+        let leader = view
+            .leader_of(name)
+            .and_then(|leader| view.packages.get(leader));
+        let intent = leader
+            .and_then(Intent::of)
+            .filter(|intent| to.is_none() && intent.stage != Stage::Undoing);
+        let plan = match &intent {
+            Some(intent) => view.undo(intent),
+            None if view.history(name).next().is_none() => {
+                return Err(ClientError::NoRevisions(name.to_owned()));
+            }
+            None => {
+                let plan = view.rollback(name, to.map(|to| u64::try_from(to).unwrap_or_default()));
+                plan.map_err(|refusal| RollbackError::of(&view, name, refusal))?
+            }
+        };
         let profile = self.profile().await;
         if !profile.rollback {
             return Err(ClientError::Unsupported {
@@ -76,17 +105,93 @@ impl Cluster {
                 what: "roll back; install the earlier version instead".to_owned(),
             });
         }
-        let patched = self
-            .annotate(name, keys::ROLLBACK_TO, &to.to_string(), dry_run)
-            .await?;
-        let mut goals = Goals::default();
-        goals.expect_ready(&patched, None, Some(&package));
+        let own = plan.steps.iter().find(|step| step.package == name);
+        let to = own
+            .and_then(|step| i64::try_from(step.revision).ok())
+            .unwrap_or_default();
+        let (mut goals, undoes_plan) = (Goals::default(), intent.is_some());
+        if let Some((leader, intent)) = leader.zip(intent) {
+            let undoing = intent.at(Stage::Undoing, String::new()).text();
+            let patched = self
+                .annotate::<Package>(&leader.name_any(), keys::PLAN, &undoing, dry_run)
+                .await?;
+            if plan.removed.contains(&leader.name_any()) {
+                goals.expect_gone(&patched);
+            } else {
+                goals.expect_success(&patched, None);
+            }
+        } else {
+            let request = |package: &mut Package| {
+                forget_ended_plan(package);
+                package
+                    .annotations_mut()
+                    .insert(keys::ROLLBACK_TO.to_owned(), to.to_string());
+            };
+            goals.expect_success(
+                &self.edit_package(name, dry_run, request).await?,
+                Some(package),
+            );
+        }
         Ok(Rollback {
-            from,
+            from: package
+                .status
+                .as_ref()
+                .map_or(0, |status| status.current_revision),
             to,
             goals,
             warnings,
+            plan,
+            undoes_plan,
         })
+    }
+
+    /// Asks the operator to apply packages again at once, along with those of their requirements that have failed. That
+    /// ends a rollback, and restores a release that another tool has changed.
+    ///
+    /// # Errors
+    /// [`ClientError::NoPackage`], [`ClientError::Suspended`] or [`ClientError::Request`].
+    pub async fn retry(&self, names: &[&str], dry_run: bool) -> Result<Goals, ClientError> {
+        let (view, _) = self.inventory().await?;
+        let (mut open, mut seen, mut retried) = (Vec::new(), BTreeSet::new(), Vec::new());
+        for name in names {
+            let package = view
+                .packages
+                .get(*name)
+                .ok_or_else(|| ClientError::NoPackage((*name).to_owned()))?;
+            if package.spec.suspend {
+                return Err(ClientError::Suspended((*name).to_owned()));
+            }
+            open.push(package);
+        }
+        while let Some(package) = open.pop() {
+            let name = package.name_any();
+            if seen.insert(name.clone()) {
+                let has_failed = needs_retry(package) && view.hold(&name).is_none();
+                retried.extend((has_failed || names.contains(&name.as_str())).then_some(package));
+                open.extend(
+                    view.installed_needs(&name)
+                        .iter()
+                        .filter_map(|need| view.packages.get(&need.package)),
+                );
+            }
+        }
+        let mut goals = Goals::default();
+        for before in retried.into_iter().rev() {
+            let request = |package: &mut Package| {
+                let token = next_token(package, keys::RETRY);
+                forget_ended_plan(package);
+                package
+                    .annotations_mut()
+                    .insert(keys::RETRY.to_owned(), token);
+            };
+            let after = self
+                .edit_package(&before.name_any(), dry_run, request)
+                .await?;
+            // Retrying a package that is as it should be changes nothing, not even its condition.
+            let changes = needs_retry(before) || view.hold(&before.name_any()).is_some();
+            goals.expect_ready(&after, None, changes.then_some(before));
+        }
+        Ok(goals)
     }
 
     /// Suspends or resumes packages, after checking that all of them exist. Returns those that changed, and the goal
@@ -146,11 +251,26 @@ impl Cluster {
                 self.annotate::<Package>(name, keys::NO_HOOKS, "true", options.dry_run)
                     .await?;
             }
-            match self.delete_package(package, None, options.dry_run).await {
+            if options.keep_volumes {
+                let retain =
+                    |package: &mut Package| package.spec.volume_policy = Some(VolumePolicy::Retain);
+                self.edit_package(name, options.dry_run, retain).await?;
+            }
+            let propagation = options.orphan.then_some(PropagationPolicy::Orphan);
+            match self
+                .delete_package(package, propagation, options.dry_run)
+                .await
+            {
                 Err(error) if error.status_code() != Some(404) => return Err(error),
                 _ => goals.expect_gone(package),
             }
         }
         Ok(goals)
+    }
+}
+
+fn forget_ended_plan(package: &mut Package) {
+    if Intent::of(package).is_some_and(|intent| !intent.is_active()) {
+        package.annotations_mut().remove(keys::PLAN);
     }
 }

@@ -18,6 +18,7 @@ mod target;
 mod write;
 
 use kubepkg_api::OperatorProfile;
+use kubepkg_plan::{Outage, Terms};
 use kubepkg_repo::Catalog;
 
 pub use proposal::{Proposal, Resolved};
@@ -27,7 +28,6 @@ pub use step::{Action, Origin, Plan, Request, Step, Why, Write};
 
 use crate::inventory::{AsInventory, Inventory};
 use crate::lock::Lock;
-use crate::removal::requirers_first;
 use crate::values::Overrides;
 use outcome::Outcome;
 use supply::Supply;
@@ -40,6 +40,8 @@ pub struct Planner<'a> {
     view: &'a dyn AsInventory,
     before: Option<&'a Inventory>,
     catalog: Option<&'a Catalog>,
+    outages: &'a [Outage],
+    resets_shape: bool,
     variant: Option<&'a str>,
     values: Option<&'a Overrides>,
     operator: Option<&'a OperatorProfile>,
@@ -56,6 +58,8 @@ impl<'a> Planner<'a> {
             view,
             before: None,
             catalog: None,
+            outages: &[],
+            resets_shape: false,
             variant: None,
             values: None,
             operator: None,
@@ -80,6 +84,18 @@ impl<'a> Planner<'a> {
         self
     }
 
+    /// Makes the requested packages drop the variant and values that former requirers passed to them.
+    pub fn reset_shape(mut self, reset: bool) -> Self {
+        self.resets_shape = reset;
+        self
+    }
+
+    /// The repositories that are missing from the catalog because they cannot be read.
+    pub(crate) fn outages(mut self, outages: &'a [Outage]) -> Self {
+        self.outages = outages;
+        self
+    }
+
     /// Takes into account what the operator's backend cannot do.
     pub fn operator(mut self, profile: &'a OperatorProfile) -> Self {
         self.operator = Some(profile);
@@ -93,16 +109,53 @@ impl<'a> Planner<'a> {
     }
 
     /// Plans the requested packages and everything they require. Other installed packages keep their versions, and
-    /// their requirements stay satisfied.
+    /// their requirements stay satisfied. With values, a variant or a reset, an installed package that is requested
+    /// without a constraint keeps its version too.
     ///
     /// # Errors
     /// [`PlanError`].
     pub fn plan(&self, requests: &[Request]) -> Result<Proposal, PlanError> {
-        let targets: Vec<_> = requests
-            .iter()
-            .map(|request| Target::install(request, self.variant))
-            .collect();
-        self.plan_targets(&targets)
+        let view = self.view.inventory();
+        let has_settings = self.resets_shape
+            || self.variant.is_some()
+            || self.values.is_some_and(|values| !values.0.is_empty());
+        let is_configured = |request: &Request| {
+            let name = request.package.as_str();
+            let has_new_source = self
+                .before
+                .is_some_and(|before| before.sources.get(name) != view.sources.get(name));
+            has_settings
+                && request.constraint.is_empty()
+                && view.installed_version(name).is_some()
+                && !has_new_source
+        };
+        let plan = |planner: Self| {
+            let moved = requests.iter().filter(|request| !is_configured(request));
+            let supply = planner.supply(
+                &view,
+                moved.map(|request| request.package.to_string()).collect(),
+            )?;
+            let target = |request| {
+                let mut target = if is_configured(request) {
+                    Target::configure(&supply, request, self.variant)
+                } else {
+                    Target::install(request, self.variant)
+                };
+                target.resets_shape = self.resets_shape;
+                target
+            };
+            planner.plan_targets(&supply, &requests.iter().map(target).collect::<Vec<_>>())
+        };
+        if requests.is_empty() || !requests.iter().all(is_configured) {
+            return plan(*self);
+        }
+        // Settings need no repository, unless they bring a new requirement.
+        plan(Self {
+            catalog: None,
+            outages: &[],
+            ..*self
+        })
+        .or_else(|_| plan(*self))
     }
 
     /// Like [`Planner::plan`], for installed packages. A request without a constraint never downgrades, stays within a
@@ -112,20 +165,26 @@ impl<'a> Planner<'a> {
     /// [`PlanError`].
     pub fn upgrade(&self, requests: &[Request]) -> Result<Proposal, PlanError> {
         let view = self.view.inventory();
-        let supply = self.supply(&view);
+        let supply = self.supply(
+            &view,
+            requests
+                .iter()
+                .map(|request| request.package.to_string())
+                .collect(),
+        )?;
         let targets: Result<Vec<_>, _> = requests
             .iter()
             .map(|request| Target::upgrade(&supply, request, self.variant))
             .collect();
-        let mut proposal = self.plan_targets(&targets?)?;
+        let (mut proposal, requirers) = (self.plan_targets(&supply, &targets?)?, view.requirers());
         for step in proposal
             .plan
             .steps
             .iter_mut()
             .filter(|step| step.why == Why::Requested)
         {
-            if let Some(newer) =
-                query::outdated(&supply, &step.package).filter(|newer| newer.latest != step.to)
+            if let Some(newer) = query::outdated(&supply, &requirers, &step.package)
+                .filter(|newer| newer.latest != step.to)
             {
                 step.notes.push(format!(
                     "{0} is held back; request {1}@{0} to get it or to see why",
@@ -136,15 +195,16 @@ impl<'a> Planner<'a> {
         Ok(proposal)
     }
 
-    /// Upgrades every outdated package that is not suspended. Requirers have priority over what they require.
+    /// Upgrades every outdated package that is not suspended, rolled back or locked. Requirers have priority over what they require.
     ///
     /// # Errors
     /// [`PlanError`].
     pub fn upgrade_all(&self) -> Result<Proposal, PlanError> {
         let view = self.view.inventory();
-        let mut outdated = self.outdated();
-        outdated.retain(|one| !view.is_suspended(&one.package));
-        let names = requirers_first(&view, outdated.iter().map(|one| one.package.as_str()));
+        self.check_repositories()?;
+        let (mut outdated, supply) = (self.outdated(), self.offered(&view));
+        outdated.retain(|one| !view.is_suspended(&one.package) && !supply.is_fixed(&one.package));
+        let names = view.requirers_first(outdated.iter().map(|one| one.package.as_str()));
         self.upgrade(
             &names
                 .into_iter()
@@ -153,13 +213,13 @@ impl<'a> Planner<'a> {
         )
     }
 
-    /// Plans exactly the packages of a lock, each pinned to its version. Other installed packages stay.
+    /// Plans exactly the packages of a lock, each pinned to its version and digest. Other installed packages stay.
     ///
     /// # Errors
     /// [`PlanError::LockMismatch`], or as [`Planner::plan`].
     pub fn locked(&self, lock: &Lock) -> Result<Proposal, PlanError> {
         let view = self.view.inventory();
-        let supply = self.supply(&view);
+        let mut supply = self.supply(&view, lock.packages.keys().cloned().collect())?;
         let refuse = |differences: Vec<String>| {
             if differences.is_empty() {
                 Ok(())
@@ -167,21 +227,30 @@ impl<'a> Planner<'a> {
                 Err(PlanError::LockMismatch { differences })
             }
         };
-        let sources = lock.packages.iter().filter_map(|(name, locked)| {
-            locked.difference(
-                name,
-                supply
-                    .selected(name, &locked.constraint())
-                    .map(|source| source.spec),
-            )
-        });
-        refuse(sources.collect())?;
+        let mut differences = Vec::new();
+        for (name, locked) in &lock.packages {
+            let mut terms = Terms::default();
+            (terms.version, terms.digest) = (locked.constraint(), locked.digest.to_string());
+            supply
+                .repository(name)
+                .unwrap_or_default()
+                .clone_into(&mut terms.repository);
+            let source = supply
+                .requested(name, &terms)
+                .ok()
+                .or_else(|| supply.selected(name, &terms.version));
+            differences.extend(locked.difference(name, source.map(|source| source.spec)));
+            supply
+                .locked
+                .extend(source.map(|source| (name.clone(), source)));
+        }
+        refuse(differences)?;
         let targets: Vec<_> = lock
             .packages
             .iter()
             .map(|(name, locked)| Target::locked(name, locked))
             .collect();
-        let proposal = self.plan_targets(&targets)?;
+        let proposal = self.plan_targets(&supply, &targets)?;
         let steps = proposal.plan.steps.iter().filter_map(
             |Step {
                  package,
@@ -205,12 +274,27 @@ impl<'a> Planner<'a> {
     /// The installed packages that have a newer version or build, by name.
     pub fn outdated(&self) -> Vec<Outdated> {
         let view = self.view.inventory();
-        let supply = self.supply(&view);
+        let (supply, requirers) = (
+            Supply::new(self.offered(&view), Vec::new()),
+            view.requirers(),
+        );
         view.packages
             .keys()
             .filter(|name| view.is_installed(name))
-            .filter_map(|name| query::outdated(&supply, name))
+            .filter_map(|name| query::outdated(&supply, &requirers, name))
             .collect()
+    }
+
+    /// Fails if a repository that an installed package may come from cannot be read.
+    ///
+    /// # Errors
+    /// [`PlanError::RepositoryUnavailable`].
+    pub fn check_repositories(&self) -> Result<(), PlanError> {
+        let view = self.view.inventory();
+        let supply = self.offered(&view);
+        view.packages
+            .keys()
+            .try_for_each(|name| PlanError::check_readable(&supply, name))
     }
 
     /// The newest version of a package that matches the request, whether or not it could be installed.
@@ -218,19 +302,37 @@ impl<'a> Planner<'a> {
     /// # Errors
     /// There is no such package, version or variant.
     pub fn details(&self, request: &Request) -> Result<Details, PlanError> {
-        query::details(&self.supply(&self.view.inventory()), request, self.variant)
-    }
-
-    fn supply<'s>(&'s self, view: &'s Inventory) -> Supply<'s> {
-        Supply::new(view, self.catalog)
-    }
-
-    fn plan_targets(&self, targets: &[Target]) -> Result<Proposal, PlanError> {
         let view = self.view.inventory();
-        let supply = self.supply(&view);
-        let choices = select::select(&supply, targets)?;
+        query::details(
+            &self.supply(&view, vec![request.package.to_string()])?,
+            request,
+            self.variant,
+        )
+    }
+
+    fn offered<'s>(&'s self, view: &'s Inventory) -> kubepkg_plan::Supply<'s> {
+        kubepkg_plan::Supply::new(view, self.catalog, self.outages)
+    }
+
+    /// The supply for a plan that moves the `named` packages.
+    fn supply<'s>(
+        &'s self,
+        view: &'s Inventory,
+        named: Vec<String>,
+    ) -> Result<Supply<'s>, PlanError> {
+        let offered = self.offered(view);
+        named
+            .iter()
+            .try_for_each(|name| PlanError::check_readable(&offered, name))?;
+        Ok(Supply::new(offered, named))
+    }
+
+    fn plan_targets(&self, supply: &Supply<'_>, targets: &[Target]) -> Result<Proposal, PlanError> {
+        let view = self.view.inventory();
+        let choices = select::select(supply, targets)?;
         let mut outcome = Outcome::new(self.before.unwrap_or(&view), choices)?;
         check::constraints(&outcome)?;
+        check::settings(&outcome)?;
         check::crd_owners(&outcome)?;
         if let Some(values) = self.values {
             outcome.merge_values(values)?;
@@ -238,7 +340,7 @@ impl<'a> Planner<'a> {
         let order = check::order(&outcome)?;
         let (mut steps, packages): (Vec<_>, Vec<_>) = order
             .into_iter()
-            .map(|(choice, requires)| write::step(&supply, &outcome, choice, requires))
+            .map(|(choice, requires)| write::step(supply, &outcome, choice, requires))
             .unzip();
         for (step, package) in steps.iter_mut().zip(&packages) {
             if view.is_suspended(&step.package) {

@@ -80,7 +80,7 @@ impl Inventory {
                 going.insert(name, reason);
             }
         }
-        let order = requirers_first(self, going.keys().map(String::as_str));
+        let order = self.requirers_first(going.keys().map(String::as_str));
         Ok(order
             .into_iter()
             .map(|name| Removed {
@@ -159,28 +159,4 @@ fn staying<'a>(
     packages
         .map(|(name, _)| name)
         .filter(|name| !going.contains_key(*name))
-}
-
-/// Requirers before what they require; otherwise by name. A cycle is broken at its first name.
-pub(crate) fn requirers_first<'a>(
-    view: &'a Inventory,
-    names: impl IntoIterator<Item = &'a str>,
-) -> Vec<&'a str> {
-    let requirers = |name| view.requirers(name).map(|(requirer, _)| requirer).collect();
-    let mut pending: BTreeMap<&str, Vec<&str>> = names
-        .into_iter()
-        .map(|name| (name, requirers(name)))
-        .collect();
-    let mut order = Vec::new();
-    while let Some(first) = pending.first_key_value() {
-        let free = pending.iter().find(|(_, requirers)| {
-            !requirers
-                .iter()
-                .any(|requirer| pending.contains_key(requirer))
-        });
-        let name = *free.unwrap_or(first).0;
-        pending.remove(name);
-        order.push(name);
-    }
-    order
 }

@@ -37,10 +37,8 @@ impl Rendering {
         requests: &[Request],
         variant: Option<&str>,
     ) -> Result<Self, RenderError> {
-        let view = Inventory {
-            served: unprovided_apis(catalog),
-            ..Inventory::default()
-        };
+        let mut view = Inventory::default();
+        view.served = unprovided_apis(catalog);
         let proposal = Planner::of(&view)
             .catalog(catalog)
             .variant(variant)

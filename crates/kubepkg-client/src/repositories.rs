@@ -6,6 +6,7 @@ use kube::ResourceExt as _;
 use kube::api::ListParams;
 use kubepkg_api::v1::Repository;
 use kubepkg_api::{chain, keys};
+use kubepkg_plan::Outage;
 use kubepkg_repo::{Catalog, Loader};
 
 use crate::cluster::Cluster;
@@ -16,11 +17,13 @@ use crate::error::ClientError;
 pub struct Repositories {
     catalog: Catalog,
     loaded: Vec<Repository>,
+    pub(crate) outages: Vec<Outage>,
     warnings: Vec<String>,
 }
 
 impl Repositories {
-    /// Fetches and verifies the index of each Repository. One that fails is left out with a warning.
+    /// Fetches and verifies the index of each Repository. One that fails is left out with a warning, and a plan
+    /// that it could matter to is refused.
     ///
     /// A cluster without any Repository gets `defaults`; they are created when something is installed from them.
     ///
@@ -44,7 +47,7 @@ impl Repositories {
         };
         let now = Timestamp::now();
         let results = join_all(objects.iter().map(|object| loader.fetch(object, now))).await;
-        let (mut indexes, mut usable) = (Vec::new(), Vec::new());
+        let (mut indexes, mut usable, mut outages) = (Vec::new(), Vec::new(), Vec::new());
         for (object, result) in objects.into_iter().zip(results) {
             match result {
                 Ok(accepted) => {
@@ -52,16 +55,20 @@ impl Repositories {
                     indexes.push(accepted);
                     usable.push(object);
                 }
-                Err(error) => warnings.push(format!(
-                    "repository {} left out: {}",
-                    object.name_any(),
-                    chain(&error)
-                )),
+                Err(error) => {
+                    let name = object.name_any();
+                    warnings.push(format!("repository {name} left out: {}", chain(&error)));
+                    let has_worked = object
+                        .status
+                        .is_some_and(|status| status.index_digest.is_some());
+                    outages.push(Outage::new(&name, object.spec.priority, has_worked));
+                }
             }
         }
         Ok(Self {
             catalog: Catalog::new(indexes, loader.admission().clone()),
             loaded: usable,
+            outages,
             warnings,
         })
     }

@@ -1,7 +1,8 @@
-//! Which revision a rollback restores.
+//! Why a rollback is refused.
 
 use kubepkg_api::Phase;
-use kubepkg_api::v1::PackageRevision;
+use kubepkg_plan::Snapshot;
+use kubepkg_plan::rollback::Refusal;
 
 /// Why there is nothing to roll back to.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -35,80 +36,88 @@ pub enum RollbackError {
         /// What became of it.
         phase: Phase,
     },
+    /// The rollback cannot succeed, or would break a package that stays.
+    #[error("cannot roll {package} back: {why}; nothing was changed")]
+    #[non_exhaustive]
+    Blocked {
+        /// The package.
+        package: String,
+        /// The obstacle.
+        why: String,
+    },
 }
 
-/// The revision to restore: the one that is named, else the newest one before the current that was applied.
-///
-/// # Errors
-/// [`RollbackError`] when there is none.
-pub(crate) fn target(
-    package: &str,
-    revisions: &[PackageRevision],
-    current: i64,
-    named: Option<i64>,
-) -> Result<i64, RollbackError> {
-    let number = |revision: &PackageRevision| revision.spec.revision;
-    let mut restorable: Vec<i64> = revisions
-        .iter()
-        .filter(|revision| revision.phase().was_applied())
-        .map(number)
-        .collect();
-    restorable.sort_unstable_by(|a, b| b.cmp(a));
-    let package = package.to_owned();
-    let Some(named) = named else {
-        return restorable
-            .into_iter()
-            .find(|revision| *revision < current)
-            .ok_or(RollbackError::NoEarlier { package });
-    };
-    match revisions.iter().find(|revision| number(revision) == named) {
-        None => Err(RollbackError::Unknown {
-            package,
-            revision: named,
-            available: restorable,
-        }),
-        Some(found) if found.phase().was_applied() => Ok(named),
-        Some(found) => Err(RollbackError::NotRestorable {
-            package,
-            revision: named,
-            phase: found.phase(),
-        }),
+impl RollbackError {
+    pub(crate) fn of(view: &Snapshot, name: &str, refusal: Refusal) -> Self {
+        let (package, signed) = (name.to_owned(), |number| {
+            i64::try_from(number).unwrap_or(i64::MAX)
+        });
+        match refusal {
+            Refusal::NoEarlier => Self::NoEarlier { package },
+            Refusal::Unknown(revision) => Self::Unknown {
+                package,
+                revision: signed(revision),
+                available: view
+                    .history(name)
+                    .rev()
+                    .filter(|r| r.is_good())
+                    .map(|r| signed(r.number))
+                    .collect(),
+            },
+            Refusal::NotRestorable(revision, phase) => Self::NotRestorable {
+                package,
+                revision: signed(revision),
+                phase,
+            },
+            other => Self::Blocked {
+                package,
+                why: other.to_string(),
+            },
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{from_value, json};
 
     use super::*;
 
-    fn history() -> Vec<PackageRevision> {
-        let revision = |(number, phase)| json!({ "metadata": {}, "spec": { "package": "a", "revision": number, "version": "1.0.0" }, "status": { "phase": phase } });
-        serde_json::from_value(
-            (1..)
-                .zip(["Superseded", "Failed", "Applied"])
-                .map(revision)
-                .collect(),
-        )
-        .unwrap()
+    fn target(phases: &[&str], named: Option<u64>) -> Result<u64, RollbackError> {
+        let mut view = Snapshot::default();
+        view.packages
+            .insert("a".to_owned(), from_value(json!({})).unwrap());
+        for (number, phase) in (1..).zip(phases) {
+            let spec = json!({ "package": "a", "revision": number, "version": "1.0.0" });
+            view.insert_revision(
+                &from_value(json!({ "spec": spec, "status": { "phase": phase } })).unwrap(),
+            );
+        }
+        let plan = view.rollback("a", named);
+        plan.map(|plan| plan.steps[0].revision)
+            .map_err(|refusal| RollbackError::of(&view, "a", refusal))
     }
 
+    const HISTORY: [&str; 3] = ["Superseded", "Failed", "Applied"];
+
     #[test]
-    fn rollback_goes_to_the_newest_earlier_revision_that_was_applied() {
-        assert_eq!(target("a", &history(), 3, None), Ok(1));
+    fn rollback_goes_to_the_last_state_that_worked() {
+        assert_eq!(target(&HISTORY, None), Ok(1));
         assert_eq!(
-            target("a", &history(), 1, None),
+            target(&["Applied"], None),
             Err(RollbackError::NoEarlier {
                 package: "a".into()
             })
         );
-        assert_eq!(target("a", &history(), 3, Some(1)), Ok(1));
+        assert_eq!(target(&HISTORY, Some(1)), Ok(1));
+        assert_eq!(target(&["Superseded", "Superseded", "Failed"], None), Ok(2));
+        assert_eq!(target(&["Failed", "Applied", "Applying"], None), Ok(2));
     }
 
     #[test]
     fn a_named_revision_must_have_been_applied() {
         assert_eq!(
-            target("a", &history(), 3, Some(2)),
+            target(&HISTORY, Some(2)),
             Err(RollbackError::NotRestorable {
                 package: "a".into(),
                 revision: 2,
@@ -116,7 +125,7 @@ mod tests {
             })
         );
         assert_eq!(
-            target("a", &history(), 3, Some(9)),
+            target(&HISTORY, Some(9)),
             Err(RollbackError::Unknown {
                 package: "a".into(),
                 revision: 9,

@@ -55,7 +55,8 @@ pub(crate) async fn pending(
             .is_some_and(|package| !is_ready(package))
     };
     let mut names: Vec<&str> = names.iter().copied().filter(is_pending).collect();
-    names.sort_by_cached_key(|name| view.requirers(name).count());
+    let requirers = view.requirers();
+    names.sort_by_key(|name| requirers.get(name).map_or(0, Vec::len));
     let (mut seen, mut trees) = (BTreeSet::new(), Vec::new());
     for name in names {
         if !seen.contains(name) {
@@ -90,16 +91,44 @@ fn requirements<'a>(
     };
     let mut node = Node::new("Package", name, Some(is_ready(package)), message);
     let conditions = package.status.iter().flat_map(|status| &status.conditions);
-    let notable = conditions.filter(|c| {
-        [keys::SUSPENDED, keys::DRIFTED].contains(&c.type_.as_str()) && c.status != "False"
+    let notable = conditions.filter(|c| match c.type_.as_str() {
+        keys::READY | keys::RECONCILING | keys::STALLED => false,
+        keys::HEALTHY => c.status != "True",
+        _ => c.status != "False",
     });
     node.children
         .extend(notable.map(|c| Node::new("Condition", &c.type_, None, &c.message)));
+    let available = package
+        .status
+        .iter()
+        .filter_map(|status| status.available.as_ref());
+    node.children.extend(available.map(|a| {
+        Node::new(
+            "Available",
+            &a.version,
+            None,
+            format!("held back: {}", a.held_by),
+        )
+    }));
+    let retained = package
+        .status
+        .iter()
+        .flat_map(|status| &status.retained_volumes);
+    node.children
+        .extend(retained.map(|volume| Node::new("Retained", volume, None, "no longer rendered")));
     if depth < MAX_DEPTH && seen.insert(name) {
-        let needs = view
+        let mut needs = view
             .installed_variant(name)
             .map(kubepkg_api::Variant::requirements)
             .unwrap_or_default();
+        // What it is waiting for may be needed only by its next version.
+        let next: Vec<_> = view
+            .installed_needs(name)
+            .into_iter()
+            .filter(|need| !needs.contains(need))
+            .collect();
+        needs.retain(|need| next.iter().all(|new| new.target() != need.target()));
+        needs.extend(next);
         let needs = needs.iter().filter(|need| !package.spec.ignores(need));
         node.children
             .extend(needs.filter_map(|need| requirement(view, need, depth + 1, seen)));
@@ -188,10 +217,10 @@ async fn inspect(
             && let Some(package) = view.packages.get(name)
         {
             let platform = platform(profile.get_or_init(|| cluster.profile()).await);
-            let secrets = kubepkg_controller::package::secrets(
+            let secrets = kubepkg_controller::package::secret_values(
                 &cluster.client(),
                 &platform,
-                &package.spec.clone().into(),
+                &package.spec,
                 view.installed_variant(name),
             )
             .await;

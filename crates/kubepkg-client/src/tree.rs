@@ -1,7 +1,8 @@
 //! A tree of packages and objects, and the tree of what requires a package.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use kubepkg_api::Requirement;
 use serde::Serialize;
 
 use crate::inventory::{Inventory, dependency_reason};
@@ -63,12 +64,13 @@ impl Node {
 impl Inventory {
     /// Why a package is installed: its requirers, theirs, and so on. `None` if it is not installed.
     pub fn why(&self, name: &str) -> Option<Node> {
-        requirers(self, name, None, 0, &mut BTreeSet::new())
+        requirers(self, &self.requirers(), name, None, 0, &mut BTreeSet::new())
     }
 }
 
 fn requirers<'a>(
     view: &'a Inventory,
+    all: &BTreeMap<&'a str, Vec<(&'a str, Requirement)>>,
     name: &'a str,
     link: Option<String>,
     depth: usize,
@@ -77,9 +79,10 @@ fn requirers<'a>(
     let is_requested = dependency_reason(view.packages.get(name)?).is_none();
     let mut children = Vec::new();
     let expand = depth < MAX_DEPTH && seen.insert(name);
-    for (requirer, need) in view.requirers(name).filter(|_| expand) {
+    for (requirer, need) in all.get(name).into_iter().flatten().filter(|_| expand) {
         children.extend(requirers(
             view,
+            all,
             requirer,
             Some(format!("requires {need}")),
             depth + 1,

@@ -101,6 +101,11 @@ impl Out {
         self.is_process
     }
 
+    /// Whether a person can answer a question.
+    pub(crate) fn is_interactive(&self) -> bool {
+        self.is_process && io::IsTerminal::is_terminal(&io::stdin())
+    }
+
     /// Streams that take everything and give nothing.
     #[cfg(feature = "sandbox")]
     pub(crate) fn nowhere() -> Self {

@@ -9,7 +9,6 @@ mod error;
 mod flags;
 mod health;
 mod leader;
-#[allow(deprecated, reason = "not moved to v1 yet")]
 mod metrics;
 mod operator;
 mod options;

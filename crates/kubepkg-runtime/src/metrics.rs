@@ -4,9 +4,8 @@ use std::sync::{Arc, Mutex};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::ResourceExt;
-use kubepkg_api::extended::RepositoryStatus;
-use kubepkg_api::v1::PackageSetStatus;
-use kubepkg_api::{Package, Phase, condition, keys};
+use kubepkg_api::v1::{Package, PackageSetStatus, RepositoryStatus};
+use kubepkg_api::{Phase, condition, keys};
 use kubepkg_controller::package::{Error, Revision, Telemetry};
 use kubepkg_controller::{hub, repository};
 use prometheus_client::encoding::{EncodeLabelSet, prometheus_text, text};
@@ -23,6 +22,7 @@ const OUTCOMES: [&str; 3] = ["applied", "failed", "rolled_back"];
 pub struct Metrics {
     registry: Registry,
     ready: Gauges,
+    healthy: Gauges,
     info: Family<InfoLabels, Gauge>,
     revisions: Family<OutcomeLabels, Counter>,
     errors: Family<ControllerLabel, Counter>,
@@ -84,6 +84,11 @@ impl Default for Metrics {
         let all = &mut registry;
         Self {
             ready: register(all, "package_ready", "1 when the package is ready"),
+            healthy: register(
+                all,
+                "package_healthy",
+                "1 when all workloads of the package have their pods",
+            ),
             info: register(
                 all,
                 "package_info",
@@ -203,7 +208,7 @@ impl Telemetry for Metrics {
             .inc();
     }
 
-    fn package(&self, package: &Package) {
+    fn reported(&self, package: &Package) {
         let name = package.name_any();
         let Some(status) = &package.status else {
             return;
@@ -214,6 +219,13 @@ impl Telemetry for Metrics {
         }
         let ready = condition::is_true(&status.conditions, keys::READY);
         set(&self.ready, &[("package", &name)], Some(ready));
+        let health = condition::find(&status.conditions, keys::HEALTHY)
+            .filter(|found| found.status != "Unknown");
+        set(
+            &self.healthy,
+            &[("package", &name)],
+            health.map(|found| found.status == "True"),
+        );
         let labels = InfoLabels {
             package: name.clone(),
             version: status.version.clone(),
@@ -224,6 +236,7 @@ impl Telemetry for Metrics {
 
     fn removed(&self, package: &str) {
         set(&self.ready, &[("package", package)], None::<bool>);
+        set(&self.healthy, &[("package", package)], None::<bool>);
         self.show(package, None);
         for labels in outcomes(package) {
             self.revisions.remove(&labels);
@@ -240,7 +253,7 @@ impl repository::Observer for Metrics {
         self.count_error("kubepkg-repository");
     }
 
-    fn updated(&self, name: &str, status: &RepositoryStatus) {
+    fn refreshed(&self, name: &str, status: &RepositoryStatus) {
         let labels = [("repository", name)];
         set(
             &self.repository_ready,
@@ -302,17 +315,16 @@ impl hub::Telemetry for Metrics {
 
 #[cfg(test)]
 mod tests {
-    use kubepkg_api::{ApiGroup, Kind, PackageSpec, PackageStatus};
+    use kubepkg_api::v1::{PackageSpec, PackageStatus};
+    use kubepkg_api::{ApiGroup, Kind};
 
     use super::*;
 
     fn package(version: &str, revision: i64) -> Package {
         let mut package = Package::new(&ApiGroup::default(), "web", PackageSpec::default());
-        package.status = Some(PackageStatus {
-            version: version.to_owned(),
-            current_revision: revision,
-            ..PackageStatus::default()
-        });
+        let mut status = PackageStatus::default();
+        (status.version, status.current_revision) = (version.to_owned(), revision);
+        package.status = Some(status);
         package
     }
 
@@ -336,7 +348,7 @@ mod tests {
     fn shows_the_times_that_a_repository_has_until_it_is_removed() {
         let (metrics, mut status) = (Metrics::default(), RepositoryStatus::default());
         status.index_generated = Some(Time("1970-01-02T00:00:00Z".parse().unwrap()));
-        repository::Observer::updated(&metrics, "main", &status);
+        repository::Observer::refreshed(&metrics, "main", &status);
         let text = metrics.text().unwrap();
         assert!(text.contains(
             r#"kubepkg_repository_index_generated_timestamp_seconds{repository="main"} 86400"#
@@ -349,8 +361,8 @@ mod tests {
     #[test]
     fn shows_one_info_series_a_package() {
         let metrics = Metrics::default();
-        metrics.package(&package("1.0.0", 1));
-        metrics.package(&package("1.1.0", 2));
+        metrics.reported(&package("1.0.0", 1));
+        metrics.reported(&package("1.1.0", 2));
         let text = metrics.text().unwrap();
         let series = |name: &str| -> Vec<String> {
             text.lines()

@@ -216,7 +216,7 @@ impl Backend for FluxBackend {
     }
 
     fn supports(&self, feature: Feature) -> bool {
-        feature == Feature::Patches
+        matches!(feature, Feature::Patches | Feature::HelmOwnership)
     }
 
     async fn prepare(&self, request: PrepareRequest<'_>) -> Result<Digest, BackendError> {

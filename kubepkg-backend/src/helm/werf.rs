@@ -377,7 +377,10 @@ impl Backend for WerfBackend {
     }
 
     fn supports(&self, feature: Feature) -> bool {
-        matches!(feature, Feature::SecretValues | Feature::CrdCheck)
+        matches!(
+            feature,
+            Feature::SecretValues | Feature::CrdCheck | Feature::HelmOwnership
+        )
     }
 
     async fn prepare(&self, request: PrepareRequest<'_>) -> Result<Digest, BackendError> {

@@ -35,7 +35,7 @@ impl ExtraCommand for Count {
                 .map_or("", String::as_str);
             context
                 .out
-                .result(&format!("{} {noun}", view.packages().len()))?;
+                .result(&format!("{} {noun}", view.packages.len()))?;
             Ok(Exit::Done)
         })
     }

@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use kube::{Resource, ResourceExt as _};
-use kubepkg_api::{PackageRevision, keys};
+use kubepkg_api::keys;
+use kubepkg_api::v1::PackageRevision;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -76,22 +77,30 @@ impl Store {
             .filter(|object| version(object) >= at_least.max(1))
     }
 
+    /// The revisions of a package; `None` if one is malformed.
+    pub(super) fn revisions(&self, package: &str) -> Option<Vec<PackageRevision>> {
+        // `:` follows `9`.
+        let all = self.0.range(format!("{package}-0")..format!("{package}-:"));
+        all.filter(|(name, _)| name[package.len() + 1..].parse::<u64>().is_ok())
+            .map(|(_, text)| serde_json::from_slice(text).ok())
+            .collect()
+    }
+
     /// The revisions of a package, if they are exactly the expected ones.
     pub(super) fn revisions_of(
         &self,
         package: &str,
         expected: &Versions,
     ) -> Option<Vec<PackageRevision>> {
-        let (mut found, mut versions) = (Vec::new(), BTreeMap::new());
-        // `:` follows `9`.
-        for (name, text) in self.0.range(format!("{package}-0")..format!("{package}-:")) {
-            if let Ok(number) = name[package.len() + 1..].parse() {
-                let revision: PackageRevision = serde_json::from_slice(text).ok()?;
-                versions.insert(number, revision.resource_version()?);
-                found.push(revision);
-            }
-        }
-        (versions == expected.revisions).then_some(found)
+        let found = self.revisions(package)?;
+        let versions = found.iter().map(|revision| {
+            let name = revision.metadata.name.as_ref()?;
+            Some((
+                name[package.len() + 1..].parse().ok()?,
+                revision.resource_version()?,
+            ))
+        });
+        (versions.collect::<Option<BTreeMap<_, _>>>()? == expected.revisions).then_some(found)
     }
 }
 

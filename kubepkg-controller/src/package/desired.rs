@@ -8,18 +8,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use kube::ResourceExt;
-use kubepkg_api::settings::{ObjectPatch, PackageSettings};
 use kubepkg_api::shape::{Shape, merge_values};
+use kubepkg_api::v1::{ComponentOverride, ObjectPatch, Package, desired_digest};
 use kubepkg_api::{
-    ApiGroup, ComponentOverride, CrdPolicy, DEFAULT_UPGRADE_TIMEOUT, Digest, Install, Package,
-    PackageSourceSpec, Variant, canonical::CanonicalError, keys, values_digest,
+    ApiGroup, CrdPolicy, DEFAULT_UPGRADE_TIMEOUT, Digest, Install, PackageSourceSpec, Variant,
+    canonical::CanonicalError, keys, values_digest,
 };
-use kubepkg_backend::{
-    ChartSource, Component, InvalidChartSource, Placement, Redactor, Target, UpgradeCrds,
-};
+use kubepkg_backend::{ChartSource, Component, InvalidChartSource, Placement, Target, UpgradeCrds};
+use kubepkg_plan::{Provenance, annotation};
 use serde_json::{Map, Value};
 
-use super::health;
+use super::checks;
 use super::revision::RecordedComponent;
 
 /// The fewest revisions of its own a backend keeps: what Helm's own default is doubled to, so that attempts and
@@ -48,6 +47,8 @@ pub(super) struct Plan {
     pub(super) hooks: Vec<DesiredComponent>,
     /// The install settings of components and hooks, by name.
     pub(super) installs: BTreeMap<String, Install>,
+    pub(super) source: PackageSourceSpec,
+    pub(super) inputs: Inputs,
 }
 
 /// What determines a package besides its own Package and PackageSource.
@@ -57,11 +58,10 @@ pub(super) struct Inputs {
     pub(super) shape: Shape,
     pub(super) group: ApiGroup,
     pub(super) platform_values: Map<String, Value>,
-    /// The fields of the Package that [`Package`] lacks.
-    pub(super) settings: PackageSettings,
+    /// Where the source comes from, for the revision.
+    pub(super) provenance: Provenance,
     /// The values of `valuesFrom`, by component.
     pub(super) referenced: BTreeMap<String, Map<String, Value>>,
-    pub(super) secrets: Redactor,
     /// Why some values are unknown, or a setting cannot take effect.
     pub(super) problem: Option<String>,
 }
@@ -72,13 +72,6 @@ impl Inputs {
             "" => self.shape.variant(),
             named => named,
         }
-    }
-
-    pub(super) fn patches(&self, component: &str) -> &[ObjectPatch] {
-        self.settings
-            .components
-            .get(component)
-            .map_or(&[], |own| &own.patches)
     }
 
     /// The values above the platform's: passed, then referenced, then inline.
@@ -115,6 +108,14 @@ impl Inputs {
             .cloned()
             .collect()
     }
+}
+
+pub(super) fn patches<'a>(package: &'a Package, component: &str) -> &'a [ObjectPatch] {
+    package
+        .spec
+        .components
+        .get(component)
+        .map_or(&[], |own| &own.patches)
 }
 
 /// Whether an annotation is set to `"true"`.
@@ -224,7 +225,7 @@ pub enum ConfigurationError {
         /// The field, and what is wrong with it.
         why: String,
     },
-    /// [`decide`](super::decide()) alone does not run pre-upgrade hooks.
+    /// The deprecated `decide` does not run pre-upgrade hooks.
     #[error(
         "component {component} has install.phase PreUpgrade, which only the full reconciler runs"
     )]
@@ -239,19 +240,19 @@ pub enum ConfigurationError {
 /// # Errors
 ///
 /// [`ConfigurationError`] with the component and the field at fault.
-pub fn desired(
+pub fn desired_state(
     package: &Package,
     source: &PackageSourceSpec,
     variant: &Variant,
 ) -> Result<Desired, ConfigurationError> {
-    plan(package, source, variant, &Inputs::default()).map(|plan| plan.desired)
+    plan(package, source, variant, Inputs::default()).map(|plan| plan.desired)
 }
 
 pub(super) fn plan(
     package: &Package,
     source: &PackageSourceSpec,
     variant: &Variant,
-    inputs: &Inputs,
+    inputs: Inputs,
 ) -> Result<Plan, ConfigurationError> {
     let known: Vec<String> = variant.components.iter().map(|c| c.name.clone()).collect();
     for name in package.spec.components.keys() {
@@ -283,7 +284,7 @@ pub(super) fn plan(
                 variant: variant.name.clone(),
             });
         }
-        let placement = placement(&component.name, install, overrides)?;
+        let placement = placement(package, component, install, overrides)?;
         if let Some(other) = components.iter().find(|c| c.placement == placement) {
             return Err(ConfigurationError::SamePlace {
                 first: other.name.clone(),
@@ -302,7 +303,7 @@ pub(super) fn plan(
             chart: chart(component, source, variant)?,
             values_digest: extend(
                 values_digest(&values)?.to_string(),
-                inputs.patches(&component.name),
+                patches(package, &component.name),
             )?,
             values,
             depends_on: install.depends_on.clone(),
@@ -322,7 +323,7 @@ pub(super) fn plan(
     let (hooks, components) = in_order(components, variant)?
         .into_iter()
         .partition(is_hook);
-    let digest = digest(package, source, &inputs.shape, &inputs.settings)?;
+    let digest = digest(package, source, &inputs.shape)?;
     let desired = Desired {
         digest: extend(extend(digest, &inputs.platform_values)?, &inputs.referenced)?,
         version: source.version.clone(),
@@ -334,6 +335,8 @@ pub(super) fn plan(
         desired,
         hooks,
         installs,
+        source: source.clone(),
+        inputs,
     })
 }
 
@@ -353,7 +356,7 @@ fn validate(
             why: "but only one of them is a pre-upgrade hook; hooks always run first, so remove the dependency",
         });
     }
-    health::validate(install).map_err(|why| ConfigurationError::Invalid {
+    checks::validate(install).map_err(|why| ConfigurationError::Invalid {
         component: component.name.clone(),
         why,
     })
@@ -364,19 +367,13 @@ pub(super) fn digest(
     package: &Package,
     source: &PackageSourceSpec,
     shape: &Shape,
-    settings: &PackageSettings,
 ) -> Result<String, CanonicalError> {
-    let desired = kubepkg_api::Desired {
-        package: &package.spec,
+    desired_digest(
+        &package.spec,
         source,
-        retry: package
-            .annotations()
-            .get(keys::RETRY)
-            .map_or("", String::as_str),
-        passed_variant: shape.passed_variant(),
-        passed_values: shape.values(),
-    };
-    extend(desired.digest()?.to_string(), &settings.components)
+        annotation(package, keys::RETRY),
+        shape,
+    )
 }
 
 /// A digest that covers `more` too. An empty collection changes nothing, so that unused features create no revisions.
@@ -391,27 +388,25 @@ fn extend(
 }
 
 fn placement(
-    component: &str,
+    package: &Package,
+    component: &kubepkg_api::Component,
     install: &Install,
     overrides: Option<&ComponentOverride>,
 ) -> Result<Placement, ConfigurationError> {
-    let chosen = |own: Option<&String>, source: &str| {
-        own.filter(|text| !text.is_empty())
-            .map_or(source, String::as_str)
-            .to_owned()
-    };
-    let namespace = chosen(overrides.map(|o| &o.namespace), &install.namespace);
+    let namespace = package.spec.namespace_of(component).to_owned();
     if namespace.is_empty() {
         return Err(ConfigurationError::NoNamespace {
-            component: component.to_owned(),
+            component: component.name.clone(),
         });
     }
-    let declared = if install.release_name.is_empty() {
-        component
-    } else {
-        &install.release_name
-    };
-    let release = chosen(overrides.map(|o| &o.release_name), declared);
+    let mut names = overrides
+        .map(|own| &own.release_name)
+        .into_iter()
+        .chain([&install.release_name]);
+    let release = names
+        .find(|name| !name.is_empty())
+        .unwrap_or(&component.name)
+        .clone();
     Ok(Placement { namespace, release })
 }
 

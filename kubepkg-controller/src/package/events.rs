@@ -2,11 +2,12 @@
 //!
 //! Pure text; publishing is best effort: a cluster that refuses Events still gets its packages.
 
-use kubepkg_api::{PackageReason, Phase};
+use kubepkg_api::v1::PackageStatus;
+use kubepkg_api::{DriftReason, PackageReason, Phase, condition, keys};
 
-use super::decide::Action;
-use super::observed::Observed;
 use super::report::Report;
+use super::state::State;
+use super::step::Action;
 
 /// One Event.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,7 +23,7 @@ pub struct Notice {
 }
 
 /// The event that goes with an action, if it changes the state of the package.
-pub(super) fn of(o: &Observed, action: &Action) -> Option<Notice> {
+pub(super) fn of(o: &State, action: &Action) -> Option<Notice> {
     let notice = |warning, reason, action, note| {
         Some(Notice {
             warning,
@@ -32,7 +33,8 @@ pub(super) fn of(o: &Observed, action: &Action) -> Option<Notice> {
         })
     };
     match action {
-        Action::Record(new) => {
+        Action::Record(draft) => {
+            let new = &draft.revision;
             let (number, version) = (new.number, &new.version);
             match (new.restored_from, o.latest()) {
                 (Some(from), _) => notice(
@@ -79,12 +81,37 @@ pub(super) fn of(o: &Observed, action: &Action) -> Option<Notice> {
             "Apply",
             format!("revision {revision}: {message}"),
         ),
-        Action::RefuseRollback { message } => {
+        Action::RefuseRollback(message) => {
             notice(true, "RollbackFailed", "Rollback", message.clone())
         }
-        Action::RemoveFinalizer => notice(false, "Removed", "Remove", "package removed".to_owned()),
+        Action::RemoveFinalizer(false) => {
+            notice(false, "Removed", "Remove", "package removed".to_owned())
+        }
+        Action::RemoveFinalizer(true) => notice(
+            false,
+            "Orphaned",
+            "Remove",
+            "no longer managed; its releases keep running".to_owned(),
+        ),
         _ => None,
     }
+}
+
+/// The event that goes with a new status, if it has news of drift.
+pub(super) fn of_drift(s: &State, status: &PackageStatus) -> Option<Notice> {
+    let drifted = condition::find(&status.conditions, keys::DRIFTED)?;
+    let reason = drifted.reason.parse().ok().filter(|reason| {
+        matches!(
+            reason,
+            DriftReason::DriftDetected | DriftReason::DriftCheckFailed
+        )
+    })?;
+    (s.condition(keys::DRIFTED) != Some(drifted)).then(|| Notice {
+        warning: true,
+        reason: DriftReason::as_str(reason),
+        action: "CheckDrift",
+        note: drifted.message.clone(),
+    })
 }
 
 /// The event that goes with a report whose reason is new; what actions tell already is left out.

@@ -7,15 +7,10 @@ use kubepkg_api::{HealthCheckExpr, Install, ReadyWhen, chain};
 use kubepkg_backend::Placement;
 use serde_json::Value;
 
-use super::Context;
 use super::cel::{self, CelError};
-
-/// Why a component is not healthy, naming the object.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Unhealthy {
-    Waiting(String),
-    Failed(String),
-}
+use super::checks::expressions;
+use super::context::Context;
+use super::state::Unhealthy;
 
 impl Unhealthy {
     fn about(self, object: &str) -> Self {
@@ -24,31 +19,6 @@ impl Unhealthy {
             Self::Failed(why) => Self::Failed(format!("{object} ({why})")),
         }
     }
-}
-
-pub(super) fn has_checks(install: &Install) -> bool {
-    !install.ready_when.is_empty() || !install.health_check_exprs.is_empty()
-}
-
-/// The expressions that are set, by field name, in the order of evaluation.
-fn expressions(check: &HealthCheckExpr) -> impl Iterator<Item = (&'static str, &String)> {
-    let all = [
-        ("failed", &check.failed),
-        ("inProgress", &check.in_progress),
-        ("current", &check.current),
-    ];
-    all.into_iter().filter(|(_, source)| !source.is_empty())
-}
-
-/// Describes the first expression that cannot be compiled.
-pub(super) fn validate(install: &Install) -> Result<(), String> {
-    for (index, check) in install.health_check_exprs.iter().enumerate() {
-        for (field, source) in expressions(check) {
-            cel::check(source)
-                .map_err(|error| format!("install.healthCheckExprs[{index}].{field} {error}"))?;
-        }
-    }
-    Ok(())
 }
 
 /// Runs every check. A failure is reported in preference to anything that is still awaited.

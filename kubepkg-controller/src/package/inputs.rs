@@ -1,16 +1,18 @@
 //! Reads the values that a package gets from other objects, and checks its settings against the backend.
 
-use kube::{Client, ResourceExt as _};
-use kubepkg_api::settings::{DriftPolicy, PackageSettings, ValuesKind, ValuesReference};
+use kube::Client;
+use kubepkg_api::Variant;
 use kubepkg_api::shape::merge_values;
-use kubepkg_api::{PackageSpec, Variant, extended, keys};
-use kubepkg_backend::v2::Backend;
+use kubepkg_api::v1::{DriftPolicy, PackageSpec, ValuesKind, ValuesReference, VolumePolicy};
 use kubepkg_backend::{Feature, Redactor};
 
-use super::desired::is_requested;
+use super::context::Context;
+use super::error::Error;
+use super::gates;
+use super::platform::{self, Platform};
 use super::references::{self, Referent, referent};
-use super::state::ClusterState;
-use super::{Context, Error, Platform, platform};
+use super::state::{Operator, State};
+use super::step::Basis;
 
 /// One entry of `valuesFrom`.
 struct Entry<'a> {
@@ -21,15 +23,11 @@ struct Entry<'a> {
 }
 
 /// The entries of the components that are installed.
-fn entries<'a>(
-    spec: &PackageSpec,
-    settings: &'a PackageSettings,
-    variant: Option<&Variant>,
-) -> Vec<Entry<'a>> {
+fn entries<'a>(spec: &'a PackageSpec, variant: Option<&Variant>) -> Vec<Entry<'a>> {
     let mut entries = Vec::new();
     for declared in variant.into_iter().flat_map(|variant| &variant.components) {
         let namespace = spec.namespace_of(declared);
-        if let Some((component, own)) = settings.components.get_key_value(&declared.name)
+        if let Some((component, own)) = spec.components.get_key_value(&declared.name)
             && spec.is_enabled(component)
             && !namespace.is_empty()
         {
@@ -45,31 +43,46 @@ fn entries<'a>(
     entries
 }
 
-/// Completes the inputs of a package whose shape is known.
-pub(super) async fn read(ctx: &Context, state: &mut ClusterState) -> Result<(), Error> {
-    let (package, inputs) = (&state.observed.package, &mut state.inputs);
-    let Some(source) = &state.source else {
-        return Ok(());
+/// Reads the values of a basis and puts its desired state into `state`.
+pub(super) async fn plan(ctx: &Context, state: &mut State, basis: Basis) -> Result<(), Error> {
+    let mut secrets = state.secrets.clone();
+    let plan = match gates::source(state, basis) {
+        Ok((source, mut inputs)) => {
+            let variant = source.variant(inputs.variant(&state.package));
+            read(ctx, state, variant, &mut inputs, &mut secrets).await?;
+            gates::plan(state, basis, source, inputs)
+        }
+        Err(blocked) => Err(blocked),
     };
-    if !is_requested(source, keys::SKIP_PLATFORM_VALUES) {
+    state.secrets = secrets;
+    state.answers.plans.insert(basis, plan);
+    Ok(())
+}
+
+async fn read(
+    ctx: &Context,
+    state: &State,
+    variant: Option<&Variant>,
+    inputs: &mut super::desired::Inputs,
+    secrets: &mut Redactor,
+) -> Result<(), Error> {
+    if !state.offer.skips_platform_values {
         match platform::values(&ctx.client, &ctx.platform).await? {
             Ok(values) => inputs.platform_values = values,
             Err(problem) => inputs.problem = Some(problem),
         }
-        inputs.secrets.add(&inputs.platform_values);
+        secrets.add(&inputs.platform_values);
     }
-    if let Err(problem) = check(&*ctx.backend, &inputs.settings) {
+    if let Err(problem) = check(&state.operator, &state.package.spec) {
         inputs.problem = Some(problem);
     }
-    let entries = entries(
-        &package.spec,
-        &inputs.settings,
-        source.spec.variant(inputs.variant(package)),
-    );
-    ctx.references.set(
-        &package.name_any(),
-        entries.iter().map(|entry| entry.referent.clone()).collect(),
-    );
+    let entries = entries(&state.package.spec, variant);
+    let referents = entries.iter().map(|entry| entry.referent.clone());
+    if state.answers.plans.is_empty() {
+        ctx.references.set(state.name(), referents.collect());
+    } else {
+        ctx.references.add(state.name(), referents);
+    }
     for Entry {
         component,
         index,
@@ -80,7 +93,7 @@ pub(super) async fn read(ctx: &Context, state: &mut ClusterState) -> Result<(), 
         match references::read(&ctx.client, reference, &referent).await? {
             Ok(values) => {
                 if reference.kind == ValuesKind::Secret {
-                    inputs.secrets.add(&values);
+                    secrets.add(&values);
                 }
                 merge_values(
                     inputs.referenced.entry(component.to_owned()).or_default(),
@@ -98,14 +111,14 @@ pub(super) async fn read(ctx: &Context, state: &mut ClusterState) -> Result<(), 
 }
 
 /// The values that a package gets from Secrets, as far as `client` can read them, for masking output.
-pub async fn secrets(
+pub async fn secret_values(
     client: &Client,
     platform: &Platform,
-    spec: &extended::PackageSpec,
+    spec: &PackageSpec,
     variant: Option<&Variant>,
 ) -> Redactor {
     let mut found = vec![platform::values(client, platform).await];
-    for entry in entries(spec, &spec.settings, variant) {
+    for entry in entries(spec, variant) {
         if entry.reference.kind == ValuesKind::Secret {
             found.push(references::read(client, entry.reference, &entry.referent).await);
         }
@@ -120,13 +133,20 @@ pub async fn secrets(
 }
 
 /// Refuses a malformed patch, and any setting that the backend would ignore or that would expose a secret.
-fn check(backend: &dyn Backend, settings: &PackageSettings) -> Result<(), String> {
+fn check(backend: &Operator, settings: &PackageSpec) -> Result<(), String> {
     let require = |feature, field: &str, why: &str| {
         backend
             .supports(feature)
             .then_some(())
-            .ok_or_else(|| format!("spec.{field}: the {} backend {why}", backend.name()))
+            .ok_or_else(|| format!("spec.{field}: the {} backend {why}", backend.backend))
     };
+    if settings.volume_policy == Some(VolumePolicy::Retain) {
+        require(
+            Feature::KeepVolumes,
+            "volumePolicy",
+            "cannot keep volumes; annotate them with helm.sh/resource-policy=keep instead",
+        )?;
+    }
     if settings
         .drift_policy
         .is_some_and(|policy| policy != DriftPolicy::Ignore)

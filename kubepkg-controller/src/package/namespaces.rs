@@ -10,7 +10,9 @@ use kube::ResourceExt;
 use kube::api::{Api, ListParams, PostParams};
 use kubepkg_api::keys::{self, POD_SECURITY, POD_SECURITY_ENFORCE_LABEL as ENFORCE};
 
-use super::{Context, Error, MANAGER};
+use super::context::Context;
+use super::error::Error;
+use super::settings::MANAGER;
 
 const PRIVILEGED: &str = "privileged";
 /// Annotation: the level that `privileged` replaced.

@@ -1,99 +1,67 @@
-//! Reads what a decision is made from.
-//!
-//! Charts and releases are asked for only when a decision wants to know.
+//! Reads the objects that a pass starts from.
 
-pub(super) mod objects;
+mod objects;
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
+use std::fmt::Debug;
 
 use kube::ResourceExt;
-use kube::api::{DeleteParams, Preconditions};
-use kubepkg_api::{Package, PackageRevision, revision_name};
+use kube::api::ListParams;
+use kubepkg_api::v1::{Package, PackageRevision, PackageSource};
+use kubepkg_api::{Guarded, Kind, keys, revision_name};
+use kubepkg_plan::Snapshot;
+use serde::de::DeserializeOwned;
 
-use super::act::problem;
-use super::observed::{Observed, Question, Source};
-use super::revision::Revision;
-use super::state::ClusterState;
-use super::{Context, Error};
-use objects::Objects;
+pub(super) use self::objects::{Objects, revisions};
+use super::context::Context;
+use super::error::Error;
+use super::settings::Source;
+use super::state::{Offer, Operator, State};
+use super::stored::Stored;
+use super::write;
+
+const PAGE: u32 = 500;
 
 /// Reads the package of this name and all that belongs to it; `None` when it is gone.
-pub(super) async fn observe(ctx: &Context, name: &str) -> Result<Option<ClusterState>, Error> {
-    let Some(objects) = Box::pin(objects::read(ctx, name)).await? else {
+pub(super) async fn observe(ctx: &Context, name: &str) -> Result<Option<Objects>, Error> {
+    let Some(mut objects) = Box::pin(objects::read(ctx, name)).await? else {
         return Ok(None);
     };
-    let mut state = state_of(ctx, objects);
-    let o = &mut state.observed;
-    if o.package.metadata.deletion_timestamp.is_none() {
-        delete_leftovers(ctx, &o.package, &mut state.stored).await?;
-        o.revisions.retain(|r| state.stored.contains_key(&r.number));
+    let Objects {
+        package, revisions, ..
+    } = &mut objects;
+    revisions.retain(|r| r.spec.package == name && r.metadata.deletion_timestamp.is_none());
+    if package.metadata.deletion_timestamp.is_none() {
+        // They describe nothing that runs, and the new Package needs their names.
+        for leftover in revisions.iter().filter(|r| is_leftover(package, r)) {
+            write::delete_revision(ctx, leftover).await?;
+        }
+        revisions.retain(|r| !is_leftover(package, r));
     }
-    newest_is_listed(ctx, &o.package, &o.revisions).await?;
-    Ok(Some(state))
+    newest_is_listed(ctx, package, revisions).await?;
+    Ok(Some(objects))
 }
 
-pub(super) fn state_of(ctx: &Context, objects: Objects) -> ClusterState {
-    let (package, settings) = objects.package.into_parts();
-    let stored: BTreeMap<u64, _> = objects
-        .revisions
-        .into_iter()
-        .filter(|r| r.spec.package == package.name_any() && r.metadata.deletion_timestamp.is_none())
-        .map(|r| (u64::try_from(r.spec.revision).unwrap_or_default(), r))
-        .collect();
-    let mut state = ClusterState::new(Observed {
-        now: ctx.now(),
-        package,
-        source: match &objects.source {
-            None => Source::Missing,
-            Some(Ok(source)) => Source::Present(Box::new(source.spec.clone())),
-            Some(Err(why)) => Source::Malformed(why.clone()),
-        },
-        revisions: stored.values().map(Revision::read).collect(),
-        charts: BTreeMap::new(),
-        releases: BTreeMap::new(),
-        marked: None,
-        outcomes: BTreeMap::new(),
-        settings: ctx.settings.clone(),
-    });
-    state.stored = stored;
-    state.source = objects.source.and_then(Result::ok);
-    state.inputs.group = ctx.group.clone();
-    state.inputs.settings = settings;
-    state
+pub(super) fn state_of(ctx: &Context, objects: Objects) -> State {
+    let offer = match objects.source {
+        None => Offer::new(Source::Missing),
+        Some(Ok(source)) => Offer::of(&source),
+        Some(Err(why)) => Offer::new(Source::Malformed(why)),
+    };
+    let mut revisions: Vec<_> = objects.revisions.into_iter().map(Stored::read).collect();
+    revisions.sort_by_key(|revision| revision.number);
+    let operator = Operator::of(&ctx.group, &ctx.settings, &*ctx.backend);
+    State::new(ctx.now(), operator, objects.package, offer, revisions)
 }
 
-/// Deletes the revisions of an earlier Package of this name, which the garbage collector has not reached yet.
-///
-/// They describe nothing that runs, and the new Package needs their names. Revisions without an owner were restored
-/// from a backup and stay.
-async fn delete_leftovers(
-    ctx: &Context,
-    package: &Package,
-    stored: &mut BTreeMap<u64, PackageRevision>,
-) -> Result<(), Error> {
-    let uid = package.uid().unwrap_or_default();
-    for (number, revision) in std::mem::take(stored) {
-        let owners = revision.owner_references();
-        if owners.is_empty()
-            || owners
-                .iter()
-                .any(|owner| owner.uid == uid || owner.kind != "Package")
-        {
-            stored.insert(number, revision);
-            continue;
-        }
-        let name = revision.name_any();
-        let unchanged = DeleteParams::default().preconditions(Preconditions {
-            resource_version: revision.resource_version(),
-            uid: revision.uid(),
-        });
-        match ctx.revisions().delete(&name, &unchanged).await {
-            Ok(_) => {}
-            Err(kube::Error::Api(status)) if status.is_not_found() => {}
-            Err(error) => return Err(Error::api("deleting", "PackageRevision", &name, error)),
-        }
-    }
-    Ok(())
+/// Whether a revision belongs to an earlier Package of this name, and the garbage collector has not reached it yet.
+/// One without an owner was restored from a backup, or orphaned.
+fn is_leftover(package: &Package, revision: &PackageRevision) -> bool {
+    let owners = revision.owner_references();
+    !owners.is_empty()
+        && owners.iter().all(|owner| {
+            owner.kind == "Package" && Some(&owner.uid) != package.metadata.uid.as_ref()
+        })
 }
 
 /// Looks for the newest revision that the Package's status tells of, when the list lacks it: a record that somebody
@@ -102,14 +70,16 @@ async fn delete_leftovers(
 async fn newest_is_listed(
     ctx: &Context,
     package: &Package,
-    revisions: &[Revision],
+    revisions: &[PackageRevision],
 ) -> Result<(), Error> {
     let told = package.status.iter().flat_map(|status| &status.history);
     let Some(newest) = told.map(|entry| entry.revision).max() else {
         return Ok(());
     };
-    let listed = revisions.last().map(|r| r.number);
-    if u64::try_from(newest).is_ok_and(|newest| listed.is_some_and(|listed| listed >= newest)) {
+    if revisions
+        .iter()
+        .any(|listed| listed.spec.revision >= newest)
+    {
         return Ok(());
     }
     let revision = revision_name(&package.name_any(), newest);
@@ -121,41 +91,55 @@ async fn newest_is_listed(
     }
 }
 
-/// Finds the answer to a question.
-pub(super) async fn answer(ctx: &Context, o: &mut Observed, question: Question) {
-    match question {
-        Question::Charts(charts) => {
-            for chart in charts {
-                let digest = ctx
-                    .backend
-                    .prepare(kubepkg_backend::v2::PrepareRequest::new(&chart))
-                    .await
-                    .map_err(|e| problem(&e));
-                o.charts.insert(chart.to_string(), digest);
-            }
+/// Lists the Packages and revisions of `only` these packages, or everything. No revision is older than its Package.
+pub(super) async fn snapshot(
+    ctx: &Context,
+    only: Option<&BTreeSet<&str>>,
+) -> Result<Snapshot, Error> {
+    let mut view = Snapshot::default();
+    list(ctx, ListParams::default(), |package: Package| {
+        if only.is_none_or(|only| only.contains(package.name_any().as_str())) {
+            view.packages.insert(package.name_any(), package);
         }
-        Question::Releases(placements) => {
-            let package = o.package.name_any();
-            for placement in placements {
-                let state = ctx
-                    .backend
-                    .status(kubepkg_backend::v2::ReleaseRequest::new(
-                        &package, &placement,
-                    ))
-                    .await
-                    .map(|release| release.state)
-                    .map_err(|e| problem(&e));
-                o.releases.insert(placement, state);
-            }
-        }
-        Question::Marked => {
-            let uid = o.package.uid().unwrap_or_default();
-            o.marked = Some(
-                ctx.backend
-                    .releases(kubepkg_backend::v2::ReleasesRequest::new(&uid))
-                    .await
-                    .map_err(|e| problem(&e)),
-            );
+    })
+    .await?;
+    let mut params = ListParams::default();
+    if let Some(only) = only {
+        params = params.labels(&format!(
+            "{} in ({})",
+            keys::PACKAGE_LABEL,
+            Vec::from_iter(only.iter().copied()).join(",")
+        ));
+    } else {
+        list(ctx, params.clone(), |source: PackageSource| {
+            drop(view.sources.insert(source.name_any(), source))
+        })
+        .await?;
+    }
+    list(ctx, params, |revision: PackageRevision| {
+        view.insert_revision(&revision)
+    })
+    .await?;
+    Ok(view)
+}
+
+/// Visits every well-formed object of a kind, a page at a time.
+pub(super) async fn list<K: Kind + Clone + Debug + DeserializeOwned>(
+    ctx: &Context,
+    params: ListParams,
+    mut visit: impl FnMut(K),
+) -> Result<(), Error> {
+    let mut params = params.limit(PAGE);
+    loop {
+        let page = ctx.api::<Guarded<K>>().list(&params).await;
+        let page = page.map_err(|error| Error::api("listing", K::KIND, "objects", error))?;
+        page.items
+            .into_iter()
+            .filter_map(|item| item.0.ok())
+            .for_each(&mut visit);
+        params.continue_token = page.metadata.continue_.filter(|token| !token.is_empty());
+        if params.continue_token.is_none() {
+            return Ok(());
         }
     }
 }

@@ -9,7 +9,8 @@ use kube::runtime::{WatchStreamExt as _, watcher};
 use kubepkg_api::chain;
 use serde_json::{Map, Value};
 
-use super::{Context, Error};
+use super::error::Error;
+use super::relations::Relations;
 
 /// The key of the values Secret that holds the values.
 const VALUES_KEY: &str = "values.yaml";
@@ -78,15 +79,15 @@ fn parse(secret: &Secret) -> Result<Map<String, Value>, &'static str> {
 }
 
 /// Reconciles every package whenever the values Secret changes. Never returns.
-pub(super) async fn watch(ctx: &Context) {
-    if let Some((namespace, name)) = &ctx.platform.values_secret {
-        let secrets = Api::<PartialObjectMeta<Secret>>::namespaced(ctx.client.clone(), namespace);
+pub(super) async fn watch(client: &kube::Client, platform: &Platform, relations: &Relations) {
+    if let Some((namespace, name)) = &platform.values_secret {
+        let secrets = Api::<PartialObjectMeta<Secret>>::namespaced(client.clone(), namespace);
         let config = watcher::Config::default().fields(&format!("metadata.name={name}"));
         let mut events = watcher(secrets, config).default_backoff().boxed();
         while let Some(event) = events.next().await {
             match event {
                 Ok(watcher::Event::Init | watcher::Event::InitApply(_)) => {}
-                Ok(_) => ctx.wake_all(),
+                Ok(_) => relations.wake_all(),
                 Err(error) => {
                     tracing::warn!(error = %chain(&error), "failed to watch the platform values Secret");
                 }

@@ -15,8 +15,8 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use kube::api::{Api, ObjectMeta, Patch, PatchParams, PostParams};
 use kube::{Client, ResourceExt};
 
-use super::MANAGER;
 use super::events::Notice;
+use super::settings::MANAGER;
 
 /// How long an event can become a series.
 const REMEMBERED: Duration = Duration::from_mins(6);

@@ -9,11 +9,12 @@ use kube::api::{Api, ApiResource, DynamicObject, PartialObjectMeta};
 use kube::runtime::{WatchStreamExt as _, watcher};
 use kube::{Client, ResourceExt as _};
 use kubepkg_api::chain;
-use kubepkg_api::settings::{ValuesKind, ValuesReference};
+use kubepkg_api::v1::{ValuesKind, ValuesReference};
 use serde_json::{Map, Value};
 use tokio::sync::watch::Sender;
 
-use super::{Context, Error};
+use super::error::Error;
+use super::relations::Relations;
 
 const DEFAULT_KEY: &str = "values.yaml";
 /// The most keys of a `targetPath`.
@@ -123,6 +124,12 @@ impl References {
         self.index.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Adds to the references of a package.
+    pub(super) fn add(&self, package: &str, more: impl Iterator<Item = Referent>) {
+        let known = self.index().by_package.get(package).cloned();
+        self.set(package, known.into_iter().flatten().chain(more).collect());
+    }
+
     /// Must be called before the objects are read, so that no change is missed.
     pub(super) fn set(&self, package: &str, referents: BTreeSet<Referent>) {
         let mut index = self.index();
@@ -151,8 +158,12 @@ impl References {
 }
 
 /// Watches the metadata of one kind, and keeps none of it. Never returns.
-pub(super) async fn watch(ctx: &Context, kind: ValuesKind) {
-    let references = &ctx.references;
+pub(super) async fn watch(
+    client: &Client,
+    references: &References,
+    relations: &Relations,
+    kind: ValuesKind,
+) {
     let _ = references
         .kinds
         .subscribe()
@@ -169,16 +180,16 @@ pub(super) async fn watch(ctx: &Context, kind: ValuesKind) {
             watcher::Config::default(),
         )
     };
-    let api = Api::<PartialObjectMeta<DynamicObject>>::all_with(ctx.client.clone(), &resource);
+    let api = Api::<PartialObjectMeta<DynamicObject>>::all_with(client.clone(), &resource);
     let mut events = watcher(api, config).default_backoff().boxed();
     while let Some(event) = events.next().await {
         match event {
             Ok(watcher::Event::Init | watcher::Event::InitApply(_)) => {}
-            Ok(watcher::Event::InitDone) => ctx
-                .relations
-                .wake(references.index().by_package.keys().cloned()),
+            Ok(watcher::Event::InitDone) => {
+                relations.wake(references.index().by_package.keys().cloned())
+            }
             Ok(watcher::Event::Apply(object) | watcher::Event::Delete(object)) => {
-                ctx.relations.wake(references.referrers(&(
+                relations.wake(references.referrers(&(
                     kind,
                     object.namespace().unwrap_or_default(),
                     object.name_any(),

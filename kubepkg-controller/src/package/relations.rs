@@ -1,32 +1,26 @@
 //! Rules that involve more than one package: requirements, shaping, conflicts and CRD ownership.
 //!
-//! The watches and the passes keep a [`Graph`] of all packages. The rules are pure functions of it, and the [`Guard`]
-//! applies them to each step of a pass. The graph is a cache: a restarted operator rebuilds it from the API server.
+//! The watches and the passes keep a [`Graph`] of all packages, and the rules are pure functions of it. The graph is a
+//! cache: a restarted operator rebuilds it from the API server.
 
-mod conflicts;
-mod crds;
+pub(super) mod conflicts;
 #[cfg(test)]
 mod fixture;
 mod graph;
-mod guard;
-mod live_objects;
+pub(super) mod neighbours;
 mod node;
-mod ownership;
-mod removal;
-mod requirements;
-mod schema;
-mod selection;
+pub(super) mod ownership;
+pub(super) mod removal;
+pub(super) mod requirements;
+pub(super) mod selection;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
-use kubepkg_api::DependencyStatus;
 use tokio::sync::Notify;
 
-use graph::Graph;
-pub(super) use guard::Guard;
-pub(super) use node::Deployed;
-use node::Node;
+pub(super) use graph::{Graph, Link, names};
+pub(super) use node::{Basis, Node, Offer};
 
 /// The graph, shared by the watches and all passes.
 #[derive(Default)]
@@ -66,17 +60,5 @@ impl Relations {
     pub(super) fn selected(&self, mut names: BTreeSet<String>) -> BTreeSet<String> {
         self.with(|graph| names.retain(|name| graph.node(name).is_some_and(Node::is_selected)));
         names
-    }
-
-    /// Annotations for the revision that was just admitted.
-    pub(super) fn annotations(&self, package: &str) -> BTreeMap<String, String> {
-        self.with(|graph| graph.node(package)?.deployed.last()?.annotation())
-            .into_iter()
-            .collect()
-    }
-
-    /// The package's `status.dependencies`.
-    pub(super) fn dependencies(&self, package: &str) -> BTreeMap<String, DependencyStatus> {
-        self.with(|graph| requirements::dependencies(graph, package))
     }
 }

@@ -77,3 +77,28 @@ impl Settled {
         }
     }
 }
+
+/// The longest message that is stored, in bytes. A release that cannot be rendered can have much to say; what helps
+/// stands at the beginning.
+const LONGEST_MESSAGE: usize = 4096;
+
+/// The API stores whole seconds; what is compared with it must be whole too.
+pub(super) fn whole_seconds(time: Timestamp) -> Timestamp {
+    Timestamp::from_second(time.as_second()).unwrap_or(time)
+}
+
+/// Cuts a message that is too long, at a character, and says so.
+pub(super) fn shorten(message: &str) -> String {
+    if message.len() <= LONGEST_MESSAGE {
+        return message.to_owned();
+    }
+    let mut end = LONGEST_MESSAGE;
+    while !message.is_char_boundary(end) {
+        end -= 1;
+    }
+    format!(
+        "{} ... ({} more bytes)",
+        &message[..end],
+        message.len() - end
+    )
+}

@@ -7,10 +7,12 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::{Resource, ResourceExt};
+use kubepkg_api::v1::{Package, PackageRevision};
 use kubepkg_api::{
-    ApiGroup, Kind, Package, PackageRevision, PackageRevisionSpec, Phase, RevisionComponent, keys,
-    revision_name,
+    ApiGroup, Kind, PackageRevisionSpec, PackageRevisionStatus, Phase, RevisionComponent,
+    RevisionComponentStatus, keys, revision_name,
 };
 use kubepkg_backend::Placement;
 
@@ -79,7 +81,7 @@ impl RecordedComponent {
 
 impl Revision {
     /// Reads the stored object.
-    pub fn read(object: &PackageRevision) -> Self {
+    pub fn of(object: &PackageRevision) -> Self {
         let annotation = |key: &str| {
             object
                 .metadata
@@ -129,6 +131,28 @@ impl Revision {
         }
     }
 
+    /// Its status, as it is stored.
+    pub(super) fn status(&self) -> PackageRevisionStatus {
+        PackageRevisionStatus {
+            phase: Some(self.phase),
+            message: self.message.clone(),
+            permanent: self.permanent,
+            finished_at: self.finished_at.map(Time),
+            components: self
+                .components
+                .iter()
+                .filter_map(|c| {
+                    Some(RevisionComponentStatus {
+                        name: c.name.clone(),
+                        backend_revision: Some(i64::try_from(c.backend_revision?).ok()?),
+                        started_at: None,
+                        ready: true,
+                    })
+                })
+                .collect(),
+        }
+    }
+
     /// Whether it was applied successfully, now or once.
     pub fn is_good(&self) -> bool {
         self.phase.was_applied()
@@ -167,6 +191,20 @@ impl Revision {
     }
 }
 
+/// The number of the next revision. The Package's status remembers removed revisions, whose numbers releases still bear.
+pub(super) fn next_number(package: &Package, latest: Option<&Revision>) -> u64 {
+    let remembered = package.status.iter().flat_map(|status| {
+        let history = status.history.iter().map(|entry| entry.revision);
+        history.chain([status.current_revision])
+    });
+    remembered
+        .filter_map(|number| u64::try_from(number).ok())
+        .chain(latest.map(|r| r.number))
+        .max()
+        .unwrap_or_default()
+        .saturating_add(1)
+}
+
 /// A revision that is about to be recorded.
 #[derive(Debug, Clone, PartialEq)]
 pub struct NewRevision {
@@ -193,7 +231,7 @@ pub struct NewRevision {
 impl NewRevision {
     /// The object to create. Its name is made of package and number, so that two passes that come to the same decision
     /// cannot both record it; it goes when its Package goes.
-    pub fn object(&self, group: &ApiGroup, package: &Package) -> PackageRevision {
+    pub(super) fn to_object(&self, group: &ApiGroup, package: &Package) -> PackageRevision {
         let name = package.name_any();
         let number = i64::try_from(self.number).unwrap_or(i64::MAX);
         let spec = PackageRevisionSpec {

@@ -3,14 +3,15 @@
 use std::collections::BTreeSet;
 
 use kube::ResourceExt;
+use kubepkg_api::v1::VolumePolicy;
 use kubepkg_api::{CrdPolicy, keys};
 use kubepkg_backend::{Placement, Rollout};
 
-use super::decide::gates;
-use super::desired::is_requested;
-use super::observed::Observed;
+use super::desired::{Plan, is_requested, patches};
+use super::relations::{Graph, names, neighbours};
 use super::revision::{RecordedComponent, Revision};
-use super::state::ClusterState;
+use super::state::State;
+use super::stored::note;
 
 fn placements<'a>(
     components: impl IntoIterator<Item = &'a RecordedComponent>,
@@ -28,33 +29,36 @@ fn applied(revision: &Revision) -> impl Iterator<Item = &RecordedComponent> {
         .filter(|component| component.backend_revision.is_some())
 }
 
-fn of_package(o: &Observed) -> Rollout {
+fn of_package(s: &State) -> Rollout {
     let mut rollout = Rollout::default();
-    rollout.package = o.package.name_any();
-    rollout.uid = o.package.uid().unwrap_or_default();
-    rollout.keep_crds = o.package.spec.crd_policy() != CrdPolicy::Delete;
-    rollout.skip_delete_hooks = is_requested(&o.package, keys::NO_HOOKS);
+    rollout.package = s.package.name_any();
+    rollout.uid = s.package.uid().unwrap_or_default();
+    rollout.group = s.operator.group.to_string();
+    rollout.secrets.clone_from(&s.secrets);
+    rollout.version = s.latest().map(|r| r.version.clone()).unwrap_or_default();
+    rollout.keep_crds = s.package.spec.crd_policy() != CrdPolicy::Delete;
+    rollout.skip_delete_hooks = is_requested(&s.package, keys::NO_HOOKS);
     rollout
 }
 
 /// The rollout of a pre-upgrade hook. Its volumes, which may hold a backup, are deleted only after a first-time success.
-pub(super) fn of_hook(o: &Observed) -> Rollout {
-    let mut rollout = of_package(o);
+pub(super) fn of_hook(s: &State) -> Rollout {
+    let mut rollout = of_package(s);
     rollout.standalone = true;
     rollout.wait_for_jobs = true;
     rollout.keep_crds = true;
-    rollout.keep_volumes = o
-        .latest()
-        .is_none_or(|latest| !latest.is_good() || is_retry(o, latest));
+    rollout.keep_volumes = s.package.spec.volume_policy == Some(VolumePolicy::Retain)
+        || s.latest()
+            .is_none_or(|latest| !latest.is_good() || is_retry(s, latest));
     rollout
 }
 
 /// The rollout of the newest revision, or of the package's removal.
-pub(super) fn current(o: &Observed) -> Rollout {
-    let mut rollout = of_package(o);
-    let good = o.last_good(u64::MAX);
+pub(super) fn current(s: &State, graph: &Graph) -> Rollout {
+    let mut rollout = of_package(s);
+    let good = s.running();
     // The garbage collector deletes the revisions first when a Package is deleted in the foreground.
-    let remembered = o
+    let remembered = s
         .package
         .status
         .as_ref()
@@ -65,59 +69,97 @@ pub(super) fn current(o: &Observed) -> Rollout {
         .unwrap_or_default();
     rollout.baseline = baseline;
     rollout.installed = placements(
-        o.revisions
+        s.revisions
             .iter()
             .filter(|r| r.number >= baseline)
-            .flat_map(applied),
+            .flat_map(|r| applied(r)),
     );
-    rollout.previous = placements(o.revisions.iter().flat_map(|r| &r.components));
-    let adopting = is_requested(&o.package, keys::ADOPT);
-    if o.package.metadata.deletion_timestamp.is_some() {
+    rollout.previous = placements(s.revisions.iter().flat_map(|r| &r.components));
+    rollout
+        .retained
+        .extend(good.iter().flat_map(|good| good.listed(note::RETAINED)));
+    rollout
+        .deferred
+        .extend(good.iter().flat_map(|good| good.listed(note::DEFERRED)));
+    let related = neighbours::related(graph, s.name());
+    rollout.moving = names(related.iter().copied().filter(|node| node.is_moving()));
+    rollout.related = names(related);
+    rollout.keep_volumes = keeps_volumes(s);
+    let adopting = is_requested(&s.package, keys::ADOPT);
+    if s.package.metadata.deletion_timestamp.is_some() {
         rollout.removal = true;
         rollout
             .previous
-            .extend(o.marked.iter().flatten().flatten().cloned());
+            .extend(s.answers.marked.iter().flatten().flatten().cloned());
         // Removing a package whose adoption never succeeded gives back what it took.
         rollout.keep_adopted = adopting || baseline == 0;
         rollout.undo_adoptions_after = Some(baseline).filter(|_| rollout.keep_adopted);
-    } else if let Some(revision) = o.latest() {
+    } else if let Some(revision) = s.latest() {
         rollout.wanted = placements(&revision.components);
         rollout.previous = &rollout.previous - &rollout.wanted;
         if revision.restored_from.is_none() {
             rollout.done = placements(applied(revision));
         }
-        let recovers = revision.restored_from.is_some() || is_retry(o, revision);
+        let recovers = revision.restored_from.is_some() || is_retry(s, revision);
         rollout.undo_adoptions_after = revision.restored_from.or(Some(baseline));
         rollout.keep_adopted = recovers;
         rollout.keep_crds |= recovers;
-        rollout.keep_volumes =
-            recovers || adopting || good.is_some_and(|good| relocates(good, revision));
+        let restored = revision.restored_from.and_then(|from| s.revision(from));
+        let restores = restored.iter().flat_map(|r| &r.components);
+        rollout
+            .restores
+            .extend(restores.filter_map(|c| Some((c.placement.clone(), c.backend_revision?))));
+        rollout
+            .spared_crds
+            .extend(revision.listed(note::SPARED_CRDS));
+        rollout.keep_volumes |= !revision.is_in_flight()
+            || recovers
+            || adopting
+            || good.is_some_and(|good| relocates(good, revision));
     }
     rollout
 }
 
-/// Adds what the desired state says about the package, and about the component that is being applied.
-pub(super) fn complete(
-    state: &ClusterState,
+/// Volumes are deleted only on request: by their policy, or by removing a package that no hub manages.
+pub(super) fn keeps_volumes(s: &State) -> bool {
+    match s.package.spec.volume_policy {
+        Some(policy) => policy != VolumePolicy::Delete,
+        None => !s.is_deleted() || s.package.labels().contains_key(keys::PACKAGE_SET_LABEL),
+    }
+}
+
+/// Adds what concerns the release that is written, and what the desired state says about its component.
+pub(super) fn writing(
+    s: &State,
     mut rollout: Rollout,
-    component: Option<&str>,
+    component: &str,
+    at: &Placement,
+    plan: Option<&Plan>,
 ) -> Rollout {
-    let (o, inputs) = (&state.observed, &state.inputs);
-    rollout.secrets.clone_from(&inputs.secrets);
-    if let Some(name) = component {
-        rollout.wait_strategy = gates::pass(o, inputs)
-            .ok()
-            .and_then(|plan| plan.installs.get(name)?.wait_strategy);
-        rollout.optional_values = inputs.platform_only_keys(name, &o.package);
-        rollout.patches = inputs.patches(name).to_vec();
+    let good = s
+        .revisions
+        .iter()
+        .filter(|r| r.is_good())
+        .flat_map(|r| &r.components);
+    rollout.protected.extend(
+        good.filter(|c| c.placement == *at)
+            .filter_map(|c| c.backend_revision),
+    );
+    if let Some(plan) = plan {
+        rollout.wait_strategy = plan
+            .installs
+            .get(component)
+            .and_then(|install| install.wait_strategy);
+        rollout.optional_values = plan.inputs.platform_only_keys(component, &s.package);
+        rollout.patches = patches(&s.package, component).to_vec();
     }
     rollout
 }
 
 /// Whether a revision repeats one that failed, after the backoff or on request.
-fn is_retry(o: &Observed, revision: &Revision) -> bool {
+fn is_retry(s: &State, revision: &Revision) -> bool {
     let rolled_back = |number: &u64| {
-        o.revision(*number)
+        s.revision(*number)
             .is_some_and(|r| r.restored_from.is_some() && !r.requested)
     };
     let before = (1..revision.number)
@@ -126,7 +168,7 @@ fn is_retry(o: &Observed, revision: &Revision) -> bool {
     // The history limit never removes the newest good revision, so a missing one has failed.
     revision.attempt > 1
         || before.is_some_and(|number| {
-            o.revision(number)
+            s.revision(number)
                 .is_none_or(|before| !before.is_good() && before.version == revision.version)
         })
 }

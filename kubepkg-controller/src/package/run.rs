@@ -12,17 +12,21 @@ use std::time::Duration;
 
 use futures::StreamExt as _;
 use kubepkg_api::chain;
-use kubepkg_api::settings::ValuesKind;
+use kubepkg_api::v1::ValuesKind;
+use kubepkg_backend::Feature;
 use tokio::task::JoinSet;
 
+use super::context::Context;
+use super::error::Error;
 use super::pass::pass;
 use super::wake::Wakes;
-use super::{Context, Error, platform, references};
+use super::{intent, platform, references};
 use queue::{Job, Queue};
 use watches::Watches;
 
 /// How soon a job that could not read or write is retried.
 const AFTER_ERROR: Duration = Duration::from_secs(5);
+const AFTER_CONFLICT: Duration = Duration::from_millis(50);
 
 /// Reconciles the package of this name as far as possible without waiting, and returns when to call again.
 ///
@@ -34,7 +38,17 @@ const AFTER_ERROR: Duration = Duration::from_secs(5);
 /// The API server could not be read or written. Completed steps are kept, and the call can be repeated.
 pub async fn reconcile(ctx: &Context, name: &str) -> Result<Option<Duration>, Error> {
     load::everything(ctx).await?;
-    Ok(pass(ctx, name).await?.look_again)
+    let look_again = pass(ctx, name).await?.look_again;
+    if ctx
+        .relations
+        .with(|graph| graph.node(name).is_none_or(|node| node.led.is_none()))
+    {
+        return Ok(look_again);
+    }
+    Ok(look_again
+        .into_iter()
+        .chain(intent::advance(ctx, name).await?)
+        .min())
 }
 
 /// Runs the controller until `shutdown` resolves; passes in progress are finished first.
@@ -50,13 +64,22 @@ pub async fn run(
         // A fixed order keeps simulated runs reproducible.
         biased;
         () = shutdown => {}
-        () = platform::watch(&ctx) => {}
-        () = references::watch(&ctx, ValuesKind::Secret) => {}
-        () = references::watch(&ctx, ValuesKind::ConfigMap) => {}
+        () = platform::watch(&ctx.client, &ctx.platform, &ctx.relations) => {}
+        () = references::watch(&ctx.client, &ctx.references, &ctx.relations, ValuesKind::Secret) => {}
+        () = references::watch(&ctx.client, &ctx.references, &ctx.relations, ValuesKind::ConfigMap) => {}
+        () = watch_workloads(&ctx) => {}
         () = Box::pin(dispatch(&ctx, workers, &mut tasks)) => {}
     }
     *ctx.cache.lock() = super::cache::Content::default();
     while tasks.join_next().await.is_some() {}
+}
+
+/// Never returns.
+async fn watch_workloads(ctx: &Context) {
+    if ctx.backend.supports(Feature::HelmOwnership) {
+        Box::pin(ctx.workloads.watch(&ctx.client, &ctx.relations)).await;
+    }
+    std::future::pending::<()>().await;
 }
 
 /// Starts jobs as they become due. Never returns.
@@ -93,6 +116,7 @@ async fn dispatch(ctx: &Arc<Context>, workers: u16, tasks: &mut JoinSet<Option<D
                 let ctx = Arc::clone(ctx);
                 let task = match &job {
                     Job::Package(name) => tasks.spawn(package(ctx, Arc::clone(&wakes), name.clone())),
+                    Job::Intent(name) => tasks.spawn(lead(ctx, name.clone())),
                     Job::Source(name) => tasks.spawn(source(ctx, name.clone(), watches.source_patch(name))),
                 };
                 running.insert(task.id(), job);
@@ -118,6 +142,18 @@ async fn package(ctx: Arc<Context>, wakes: Arc<Wakes>, name: String) -> Option<D
         Err(error) => {
             tracing::warn!(package = %name, error = %chain(&error), "reconciliation failed; retrying");
             ctx.telemetry.reconcile_error(&name, &error);
+            Some(AFTER_ERROR)
+        }
+    }
+}
+
+async fn lead(ctx: Arc<Context>, leader: String) -> Option<Duration> {
+    match Box::pin(intent::advance(&ctx, &leader)).await {
+        Ok(again) => again,
+        Err(error) if error.is_conflict() => Some(AFTER_CONFLICT),
+        Err(error) => {
+            tracing::warn!(package = %leader, error = %chain(&error), "failed to advance its plan; retrying");
+            ctx.telemetry.reconcile_error(&leader, &error);
             Some(AFTER_ERROR)
         }
     }

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use kube::api::ObjectMeta;
+use kubepkg_api::v1::Available;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
@@ -33,8 +34,12 @@ type Identity = (Option<String>, Option<i64>);
 /// The result of selecting a source for one Package.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Selection {
-    /// The PackageSource is up to date, or hand-written.
-    Selected,
+    /// There is no result for this generation of the Package yet.
+    Pending,
+    /// The PackageSource has, or is about to have, this digest; a newer version may be held back.
+    Selected(String, Option<Available>),
+    /// The package stays at the version that it was rolled back to.
+    Held(Option<Available>),
     /// The cluster has no repositories.
     NoRepositories,
     /// A repository has not been fetched yet.
@@ -56,11 +61,17 @@ impl Selections {
         }
     }
 
-    /// The result for this generation of a Package, once there is one.
-    pub(crate) fn get(&self, package: &ObjectMeta) -> Option<Selection> {
+    /// The result for this generation of a Package.
+    pub(crate) fn get(&self, package: &ObjectMeta) -> Selection {
         let state = self.state();
-        let ((of, selection), _) = state.results.get(package.name.as_ref()?)?;
-        (*of == identity(package)).then(|| selection.clone())
+        let result = package
+            .name
+            .as_ref()
+            .and_then(|name| state.results.get(name));
+        match result {
+            Some(((of, selection), _)) if *of == identity(package) => selection.clone(),
+            _ => Selection::Pending,
+        }
     }
 
     /// How long ago the package's result changed.
@@ -72,10 +83,8 @@ impl Selections {
     }
 
     /// Drops the result of a Package that is gone.
-    pub(super) fn forget(&self, package: &ObjectMeta) {
-        self.state()
-            .results
-            .retain(|_, (((uid, _), _), _)| *uid != package.uid);
+    pub(crate) fn forget(&self, package: &str) {
+        self.state().results.remove(package);
     }
 
     /// Waits for new results and returns the names of their packages.

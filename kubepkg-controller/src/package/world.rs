@@ -6,17 +6,22 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use kube::ResourceExt;
-use kubepkg_api::{
-    ApiGroup, Kind, Package, PackageReason, PackageSourceSpec, PackageSpec, Phase, condition, keys,
+use kubepkg_api::v1::{Package, PackageSource, PackageSpec};
+use kubepkg_api::{ApiGroup, Kind, PackageReason, PackageSourceSpec, Phase, condition, keys};
+use kubepkg_backend::{
+    Capabilities, Outcome, Phase as ReleasePhase, Placement, Pruned, Rollout, State as Release,
 };
-use kubepkg_backend::{Capabilities, Outcome, Phase as ReleasePhase, Placement, State};
 use serde_json::json;
 
-use super::decide::{Action, Decision, decide};
-use super::observed::{Observed, Problem, Question, Settings, Source};
-use super::report::{Next, Report, Settled};
-use super::revision::Revision;
-use super::status::status;
+use super::decide::next_step;
+use super::relations::Graph;
+use super::report::Settled;
+use super::settings::{Problem, Settings, Source};
+use super::state::{Offer, Operator, State};
+use super::status::status_of;
+use super::step::{Action, Call, Question, Step};
+use super::stored::Stored;
+use super::{conditions, gates};
 
 /// One revision of a release in the backend's history.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,7 +38,7 @@ pub(super) struct World {
     pub(super) now: Timestamp,
     pub(super) package: Option<Package>,
     pub(super) source: Source,
-    pub(super) revisions: Vec<Revision>,
+    pub(super) revisions: Vec<Stored>,
     pub(super) releases: BTreeMap<Placement, Vec<Entry>>,
     pub(super) foreign: BTreeSet<Placement>,
     /// Charts, by version, that never become healthy; the flag says that trying again cannot help.
@@ -44,6 +49,12 @@ pub(super) struct World {
     pub(super) blind: bool,
     /// How often a release is looked at before it is ready.
     pub(super) looks: u32,
+    /// The source comes from a repository.
+    pub(super) is_offered: bool,
+    /// Releases that are not ready yet run a hook of their chart.
+    pub(super) runs_hooks: bool,
+    /// The rollout of the last call of the backend.
+    pub(super) rollout: Rollout,
     /// What was done, in words.
     pub(super) log: Vec<String>,
 }
@@ -65,6 +76,9 @@ impl World {
             unfetchable: BTreeMap::new(),
             blind: false,
             looks: 0,
+            is_offered: false,
+            runs_hooks: false,
+            rollout: Rollout::default(),
             log: Vec::new(),
         };
         world.source(version, &[("a", version), ("b", version)], true);
@@ -112,43 +126,53 @@ impl World {
         meta.deletion_timestamp = Some(k8s_openapi::apimachinery::pkg::apis::meta::v1::Time(now));
     }
 
-    pub(super) fn observe(&self, package: &Package) -> Observed {
-        Observed {
-            now: self.now,
-            package: package.clone(),
-            source: self.source.clone(),
-            revisions: self.revisions.clone(),
-            charts: BTreeMap::new(),
-            releases: BTreeMap::new(),
-            marked: None,
-            outcomes: BTreeMap::new(),
-            settings: Settings::new(Capabilities {
-                rollback: true,
-                trees: false,
-                synchronous: true,
-            }),
-        }
+    pub(super) fn observe(&self, package: &Package) -> State {
+        let settings = Settings::new(Capabilities {
+            rollback: true,
+            trees: false,
+            synchronous: true,
+        });
+        let offer = self.source.spec().map(|spec| {
+            let mut offer = Offer::of(&PackageSource::new(
+                &ApiGroup::default(),
+                "demo",
+                spec.clone(),
+            ));
+            offer.repository = self.is_offered.then(|| "main".to_owned());
+            offer
+        });
+        let offer = offer.unwrap_or_else(|| Offer::new(self.source.clone()));
+        State::new(
+            self.now,
+            Operator::ideal(settings),
+            package.clone(),
+            offer,
+            self.revisions.clone(),
+        )
     }
 
     /// One pass, which dies after `actions` actions if it gets that far. Says what it settled on.
     pub(super) fn pass(&mut self, actions: Option<usize>) -> Option<Settled> {
-        let mut o = self.observe(&self.package.clone()?);
+        let mut s = self.observe(&self.package.clone()?);
         let mut done = 0;
         for _ in 0..500 {
-            o.now = self.now;
-            match decide(&o) {
-                Decision::Ask(question) => self.answer(&mut o, question),
-                Decision::Act(action) => {
-                    self.act(&mut o, action);
-                    done += 1;
+            match next_step(&s, &Graph::default()) {
+                Step::Ask(question) => self.answer(&mut s, *question),
+                Step::Act(action) => {
+                    // These change nothing that is stored, so the next pass repeats them.
+                    done += usize::from(!matches!(
+                        *action,
+                        Action::Reserve(_) | Action::Backend(_, Call::Prune(_))
+                    ));
+                    self.act(&mut s, *action);
                     if actions == Some(done) || self.package.is_none() {
                         return None;
                     }
                 }
-                Decision::Settle(settled) => {
-                    o.package.status = Some(status(&o, &settled.report));
-                    self.package = Some(o.package);
-                    return Some(settled);
+                Step::Settle(verdict) => {
+                    s.package.status = Some(status_of(&s, &verdict));
+                    self.package = Some(s.package);
+                    return Some(verdict.settled);
                 }
             }
         }
@@ -198,20 +222,25 @@ impl World {
             .collect()
     }
 
-    fn answer(&self, o: &mut Observed, question: Question) {
+    fn answer(&self, s: &mut State, question: Question) {
         match question {
+            Question::Plan(basis) => {
+                let plan = gates::source(s, basis)
+                    .and_then(|(source, inputs)| gates::plan(s, basis, source, inputs));
+                s.answers.plans.insert(basis, plan);
+            }
             Question::Charts(charts) => {
                 for chart in charts {
                     let text = chart.to_string();
                     let version = text.rsplit(' ').next().unwrap().to_owned();
                     let answer = match self.unfetchable.get(&version) {
                         Some(transient) => Err(Problem {
-                            message: format!("chart {text}: not to be had"),
+                            message: format!("chart {text}: cannot be fetched"),
                             transient: *transient,
                         }),
                         None => Ok(digest_of(&text).parse().unwrap()),
                     };
-                    o.charts.insert(text, answer);
+                    s.answers.charts.insert(text, answer);
                 }
             }
             Question::Releases(placements) => {
@@ -222,27 +251,35 @@ impl World {
                             transient: true,
                         })
                     } else {
-                        Ok(self.state(&placement))
+                        let mut release =
+                            kubepkg_backend::v2::ReleaseState::from(self.state(&placement));
+                        let is_hooked =
+                            self.runs_hooks && release.state.phase == ReleasePhase::Progressing;
+                        release.running_hook = is_hooked.then(|| "Job demo/migrate".to_owned());
+                        Ok(release)
                     };
-                    o.releases.insert(placement, state);
+                    s.answers.releases.insert(placement, state);
                 }
             }
-            Question::Marked => o.marked = Some(Ok(self.releases.keys().cloned().collect())),
+            Question::Marked => {
+                s.answers.marked = Some(Ok(self.releases.keys().cloned().collect()))
+            }
+            other => assert!(s.answers.assume(&other, s.newest())),
         }
     }
 
-    fn state(&self, placement: &Placement) -> State {
+    fn state(&self, placement: &Placement) -> Release {
         if self.foreign.contains(placement) {
-            return State {
+            return Release {
                 phase: ReleasePhase::Foreign,
-                ..State::absent()
+                ..Release::absent()
             };
         }
         let Some(entries) = self.releases.get(placement) else {
-            return State::absent();
+            return Release::absent();
         };
         let last = entries.last().unwrap();
-        State {
+        Release {
             phase: if last.failed {
                 ReleasePhase::Failed
             } else if last.looks < self.looks {
@@ -293,121 +330,85 @@ impl World {
         Outcome::Ready { revision }
     }
 
-    fn act(&mut self, o: &mut Observed, action: Action) {
+    fn act(&mut self, s: &mut State, action: Action) {
+        s.assume(&action);
         match action {
-            Action::AddFinalizer => {
-                o.package
-                    .finalizers_mut()
-                    .push(keys::CLEANUP_FINALIZER.to_owned());
-                self.package = Some(o.package.clone());
-            }
-            Action::RemoveFinalizer => {
+            Action::RemoveFinalizer(_) => {
                 self.package = None;
-                self.revisions.clear();
+                return self.revisions.clear();
             }
-            Action::DropRollbackRequest => self.drop_request(o),
-            Action::RefuseRollback { message } => {
-                self.log.push(format!("refuse rollback: {message}"));
-                let report = Report {
-                    reason: PackageReason::RollbackFailed,
-                    message,
-                    next: Next::Person,
-                    retry: None,
-                };
-                o.package.status = Some(status(o, &report));
-                self.drop_request(o);
+            Action::RefuseRollback(why) => {
+                self.log.push(format!("refuse rollback: {why}"));
+                let mut status = s.package.status.clone().unwrap_or_default();
+                conditions::refuse_rollback(s, &mut status.conditions, &why);
+                s.package.status = Some(status);
             }
-            Action::Record(new) => {
-                let object = new.object(&ApiGroup::default(), &o.package);
+            Action::Record(draft) => {
                 assert!(
-                    self.revisions.iter().all(|r| r.number < new.number),
+                    self.revisions
+                        .iter()
+                        .all(|r| r.number < draft.revision.number),
                     "history only grows"
                 );
-                self.revisions.push(Revision::read(&object));
-                self.stored(o);
             }
-            Action::RecordComponent {
-                revision,
-                component,
-                backend_revision,
-            } => {
-                let placement = {
-                    let done = self.revision(revision);
-                    let component = done
-                        .components
-                        .iter_mut()
-                        .find(|c| c.name == component)
-                        .unwrap();
-                    component.backend_revision = Some(backend_revision);
-                    component.placement.clone()
-                };
-                o.outcomes.remove(&placement);
-                self.stored(o);
+            Action::Forget(revision) => self.log.push(format!("prune {revision}")),
+            Action::Backend(rollout, call) => {
+                self.rollout = *rollout;
+                let outcome = self.backend(s, &call);
+                s.observe(&call, outcome);
             }
-            Action::SetPhase {
-                revision,
-                phase,
-                message,
-                permanent,
-            } => {
-                let now = self.now;
-                let stored = self.revision(revision);
-                stored.phase = phase;
-                stored.message = message;
-                stored.permanent = permanent;
-                stored.finished_at = stored.finished_at.or(Some(now));
-                o.outcomes.clear();
-                o.releases.clear();
-                self.stored(o);
-            }
-            Action::Restamp {
-                revision,
-                desired_digest,
-            } => {
-                self.revision(revision).desired_digest = desired_digest;
-                self.stored(o);
-            }
-            Action::Prune { revision } => {
-                self.log.push(format!("prune {revision}"));
-                self.revisions.retain(|r| r.number != revision);
-                self.stored(o);
-            }
-            Action::Apply(_) | Action::Rollback { .. } | Action::Uninstall(_) => {
-                self.backend(o, action);
-            }
+            _ => {}
         }
+        (self.package, self.revisions) = (Some(s.package.clone()), s.revisions.clone());
+        let count = |is: fn(&&Stored) -> bool| self.revisions.iter().filter(is).count();
+        assert!(
+            count(|r| r.is_in_flight()) <= 1,
+            "one revision in flight at most"
+        );
+        assert!(
+            count(|r| r.phase == Phase::Applied) <= 2,
+            "at most one is applied, but for the moment before the older one is superseded"
+        );
     }
 
-    /// Performs the calls of the backend.
-    fn backend(&mut self, o: &mut Observed, action: Action) {
-        match action {
-            Action::Apply(component) => {
-                let chart = component.chart.to_string();
-                let version = chart.rsplit(' ').next().unwrap();
-                let target = &component.target;
-                let outcome = if self.foreign.contains(&target.placement) {
-                    Err(Problem {
-                        message: "belongs to another".to_owned(),
-                        transient: false,
-                    })
-                } else {
-                    Ok(self.go_on(&target.placement, target.revision, version))
-                };
-                o.releases.remove(&target.placement);
-                o.outcomes.insert(target.placement.clone(), outcome);
+    fn backend(&mut self, s: &mut State, call: &Call) -> Result<Outcome, Problem> {
+        Ok(match call {
+            Call::Apply(component) if self.foreign.contains(&component.target.placement) => {
+                return Err(Problem {
+                    message: "belongs to another".to_owned(),
+                    transient: false,
+                });
             }
-            Action::Rollback { target, to } => {
+            Call::Apply(component) => {
+                let (chart, target) = (component.chart.to_string(), &component.target);
+                self.go_on(
+                    &target.placement,
+                    target.revision,
+                    chart.rsplit(' ').next().unwrap(),
+                )
+            }
+            Call::Resume(target) => {
+                let last = self
+                    .releases
+                    .get(&target.placement)
+                    .and_then(|entries| entries.last());
+                let begun = last
+                    .filter(|last| last.package_revision == target.revision)
+                    .cloned();
+                begun.map_or(Outcome::Gone, |begun| {
+                    self.go_on(&target.placement, target.revision, &begun.chart)
+                })
+            }
+            Call::Rollback(target, to) => {
                 let entries = &self.releases[&target.placement];
-                let chart = entries[usize::try_from(to).unwrap() - 1].chart.clone();
+                let chart = entries[usize::try_from(*to).unwrap() - 1].chart.clone();
                 if entries.last().unwrap().package_revision != target.revision {
                     self.log
                         .push(format!("roll back {} to {to}", target.placement.release));
                 }
-                let outcome = self.go_on(&target.placement, target.revision, &chart);
-                o.releases.remove(&target.placement);
-                o.outcomes.insert(target.placement, Ok(outcome));
+                self.go_on(&target.placement, target.revision, &chart)
             }
-            Action::Uninstall(target) => {
+            Call::Uninstall(target) => {
                 assert!(
                     !self.foreign.contains(&target.placement),
                     "nothing foreign is touched"
@@ -415,41 +416,28 @@ impl World {
                 self.log
                     .push(format!("uninstall {}", target.placement.release));
                 self.releases.remove(&target.placement);
-                o.releases.remove(&target.placement);
-                o.outcomes.insert(target.placement, Ok(Outcome::Gone));
+                Outcome::Gone
             }
-            other => panic!("no call of the backend: {other:?}"),
-        }
+            Call::Prune(stage) => {
+                s.answers
+                    .pruned
+                    .insert((s.newest(), *stage), Ok(Pruned::default()));
+                Outcome::Gone
+            }
+        })
     }
 
-    fn drop_request(&mut self, o: &mut Observed) {
-        o.package.annotations_mut().remove(keys::ROLLBACK_TO);
-        self.package = Some(o.package.clone());
+    /// Why the last rollback was refused.
+    pub(super) fn refusal(&self) -> Option<String> {
+        let status = self.package.as_ref()?.status.as_ref()?;
+        Some(
+            condition::find(&status.conditions, keys::ROLLBACK_REFUSED)?
+                .message
+                .clone(),
+        )
     }
 
-    fn revision(&mut self, number: u64) -> &mut Revision {
-        self.revisions
-            .iter_mut()
-            .find(|r| r.number == number)
-            .unwrap()
-    }
-
-    fn stored(&self, o: &mut Observed) {
-        o.revisions.clone_from(&self.revisions);
-        let in_flight = self.revisions.iter().filter(|r| r.is_in_flight()).count();
-        assert!(in_flight <= 1, "one revision in flight at most");
-        let applied = self
-            .revisions
-            .iter()
-            .filter(|r| r.phase == Phase::Applied)
-            .count();
-        assert!(
-            applied <= 2,
-            "at most one is applied, but for the moment before the older one is superseded"
-        );
-    }
-
-    /// The message and transition time of a condition of the package.
+    /// The status and reason of a condition of the package.
     pub(super) fn condition(&self, type_: &str) -> Option<String> {
         let status = self.package.as_ref()?.status.as_ref()?;
         let found = condition::find(&status.conditions, type_)?;

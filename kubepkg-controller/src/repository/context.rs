@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use futures::stream::BoxStream;
 use futures::{StreamExt, future};
-use kube::runtime::reflector::{Store, store::Writer};
+use jiff::Timestamp;
 use kube::runtime::{WatchStreamExt, watcher};
 use kube::{Api, Client, Resource};
-use kubepkg_api::extended::RepositoryStatus;
+use kubepkg_api::v1::RepositoryStatus;
 use kubepkg_api::{ApiGroup, chain};
 use kubepkg_repo::Loader;
 use serde::de::DeserializeOwned;
@@ -18,7 +18,17 @@ use crate::package::Selections;
 /// Receives the state of each Repository, for metrics.
 pub trait Observer: Send + Sync {
     /// A refresh finished, successfully or not.
-    fn updated(&self, name: &str, status: &RepositoryStatus);
+    fn refreshed(&self, name: &str, status: &RepositoryStatus) {
+        #[expect(deprecated, reason = "existing implementations keep working")]
+        self.updated(name, &status.clone().into());
+    }
+
+    /// Called by the default [`refreshed`](Self::refreshed).
+    #[deprecated(note = "implement `refreshed`")]
+    #[expect(deprecated, reason = "it takes the deprecated type")]
+    fn updated(&self, name: &str, status: &kubepkg_api::extended::RepositoryStatus) {
+        let _ = (name, status);
+    }
 
     /// The Repository was deleted.
     fn removed(&self, name: &str);
@@ -30,7 +40,8 @@ pub trait Observer: Send + Sync {
 /// The configuration of the Repository controller.
 #[derive(Clone)]
 pub struct Context {
-    client: Client,
+    pub(super) client: Client,
+    pub(super) now: Arc<dyn Fn() -> Timestamp + Send + Sync>,
     pub(super) group: ApiGroup,
     pub(super) loader: Loader,
     pub(super) selections: Selections,
@@ -47,6 +58,7 @@ impl Context {
             loader,
             selections,
             observer: None,
+            now: Arc::new(Timestamp::now),
         }
     }
 
@@ -54,6 +66,13 @@ impl Context {
     #[must_use]
     pub fn with_observer(mut self, observer: Arc<dyn Observer>) -> Self {
         self.observer = Some(observer);
+        self
+    }
+
+    /// Sets the clock by which indexes expire and statuses are dated.
+    #[must_use]
+    pub fn with_clock(mut self, now: impl Fn() -> Timestamp + Send + Sync + 'static) -> Self {
+        self.now = Arc::new(now);
         self
     }
 
@@ -67,37 +86,22 @@ impl Context {
         Api::all_with(self.client.clone(), &self.group)
     }
 
-    /// Watches a kind into a cache, which fills while the stream is polled. Errors are logged and retried.
-    pub(super) fn watch<K>(
-        &self,
-        trim: fn(&mut K),
-    ) -> (Store<K>, BoxStream<'static, watcher::Event<K>>)
+    /// Watches a kind. Errors are logged and retried.
+    pub(super) fn watch<K>(&self) -> BoxStream<'static, watcher::Event<K>>
     where
-        K: Resource<DynamicType = ApiGroup>
-            + Clone
-            + Debug
-            + DeserializeOwned
-            + Send
-            + Sync
-            + 'static,
+        K: Resource<DynamicType = ApiGroup> + Clone + Debug + DeserializeOwned + Send + 'static,
     {
-        let writer = Writer::new(self.group.clone());
-        let store = writer.as_reader();
         let kind = K::kind(&self.group).into_owned();
         let events = watcher(self.api::<K>(), watcher::Config::default())
             .default_backoff()
-            .modify(move |object| {
-                object.meta_mut().managed_fields = None;
-                trim(object);
-            })
-            .reflect(writer)
+            .modify(|object| object.meta_mut().managed_fields = None)
             .filter_map(move |event| {
                 let log = |error: &watcher::Error| {
                     tracing::warn!(kind, error = chain(error), "watch failed");
                 };
                 future::ready(event.inspect_err(log).ok())
             });
-        (store, events.boxed())
+        events.boxed()
     }
 }
 

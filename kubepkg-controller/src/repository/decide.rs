@@ -1,115 +1,94 @@
 //! Decides which PackageSource a Package gets from the repositories. No client, no clock.
 
-use std::cmp::Reverse;
-
-use kube::api::ObjectMeta;
 use kube::{Resource, ResourceExt};
-use kubepkg_api::{ApiGroup, Kind, Package, PackageSource, chain, keys};
-use kubepkg_repo::{Catalog, Offer, Selected};
+use kubepkg_api::v1::{Package, PackageSource};
+use kubepkg_api::{ApiGroup, Kind, PackageSourceSpec};
+use kubepkg_plan::{Source, Supply, Terms};
 
 use super::state::State;
 use crate::package::Selection;
 
+/// What happens to one Package.
 #[derive(Debug)]
-pub(super) enum Decision {
-    /// Leave the PackageSource, or its absence, as it is.
-    Keep(Selection),
-    /// Create this PackageSource, or replace it if it has a resource version.
-    Write(Box<PackageSource>),
+pub(super) struct Decision {
+    /// What the Package controller is told.
+    pub(super) selection: Selection,
+    /// The new value of its `spec.version`.
+    pub(super) constraint: Option<String>,
+    /// The PackageSource to create, or to replace if it has a resource version.
+    pub(super) source: Option<PackageSource>,
 }
 
 pub(super) fn decide(
-    package: &Package,
-    existing: Option<&ObjectMeta>,
+    supply: &Supply<'_>,
     state: &State,
-    catalog: &Catalog,
+    package: &Package,
+    forecast: kubepkg_plan::Selection<'_>,
     group: &ApiGroup,
 ) -> Decision {
-    let origin = existing.and_then(|source| source.labels.as_ref()?.get(keys::REPOSITORY_LABEL));
-    if existing.is_some() && origin.is_none() {
-        return Decision::Keep(Selection::Selected);
-    }
-    if state.subscriptions.is_empty() {
-        return Decision::Keep(Selection::NoRepositories);
-    }
     let name = package.name_any();
-    let only = Some(package.spec.repository.as_str()).filter(|only| !only.is_empty());
-    let supplier = catalog.offer(&name, only).map(Offer::repository);
-    if let Some(selection) = undecidable(state, only, supplier, origin) {
-        return Decision::Keep(selection);
-    }
-    match catalog.select(&name, &package.spec.version, only) {
-        Ok(selected) => source_for(package, existing, selected, group),
-        Err(error) => Decision::Keep(Selection::Unavailable(chain(&error))),
+    let keep = |selection| Decision {
+        selection,
+        constraint: None,
+        source: None,
+    };
+    let outage = supply
+        .outage(&name)
+        .and_then(|outage| state.subscriptions.get(&outage.repository));
+    let source = match forecast.source {
+        _ if forecast.is_held => return keep(Selection::Held(forecast.available)),
+        _ if outage.is_some_and(|subscription| subscription.pending) => {
+            return keep(Selection::Loading);
+        }
+        Err(_) if state.subscriptions.is_empty() => return keep(Selection::NoRepositories),
+        Err(why) => return keep(Selection::Unavailable(why)),
+        Ok(source) => source,
+    };
+    let mut terms = Terms::of(&package.spec);
+    terms.version = forecast.constraint.clone().unwrap_or(terms.version);
+    Decision {
+        selection: Selection::Selected(source.digest(), forecast.available),
+        constraint: forecast.constraint,
+        source: source
+            .repository
+            .and_then(|_| source_for(supply, package, source, &terms, group)),
     }
 }
 
-/// Looks for a repository that could shadow `supplier` but whose content is unknown.
-///
-/// Indexes are lost on restart. If a repository that used to work is down then, its packages must not fall
-/// through to a lower priority. One that never worked blocks nothing.
-fn undecidable(
-    state: &State,
-    only: Option<&str>,
-    supplier: Option<&str>,
-    origin: Option<&String>,
-) -> Option<Selection> {
-    let mut ranked: Vec<_> = state
-        .subscriptions
-        .iter()
-        .filter(|(name, _)| only.is_none_or(|only| only == *name))
-        .collect();
-    ranked.sort_by_key(|(_, subscription)| Reverse(subscription.priority));
-    if let Some(at) = ranked
-        .iter()
-        .position(|(name, _)| Some(name.as_str()) == supplier)
-    {
-        ranked.truncate(at + 1);
-    }
-    if ranked.iter().any(|(_, subscription)| subscription.pending) {
-        return Some(Selection::Loading);
-    }
-    let (name, _) = ranked.into_iter().find(|(name, subscription)| {
-        subscription.accepted.is_none()
-            && (subscription.established || supplier.is_none() || origin == Some(name))
-    })?;
-    Some(Selection::Unavailable(format!(
-        "repository {name} may carry this package but is not loaded; see its Ready condition"
-    )))
-}
-
+/// The PackageSource to write, unless it is up to date.
 fn source_for(
+    supply: &Supply<'_>,
     package: &Package,
-    existing: Option<&ObjectMeta>,
-    selected: Selected<'_>,
+    source: Source<'_>,
+    terms: &Terms,
     group: &ApiGroup,
-) -> Decision {
-    let mut metadata = existing.cloned().unwrap_or_default();
-    metadata.name = Some(selected.package.to_owned());
-    metadata.labels.get_or_insert_default().insert(
-        keys::REPOSITORY_LABEL.to_owned(),
-        selected.repository.to_owned(),
-    );
-    metadata.annotations.get_or_insert_default().insert(
-        keys::SPEC_DIGEST.to_owned(),
-        selected.release.digest().to_string(),
-    );
+) -> Option<PackageSource> {
+    let name = package.name_any();
+    let existing = supply
+        .view
+        .sources
+        .get(&name)
+        .map(|existing| &existing.metadata);
+    let mut object = PackageSource::new(group, &name, PackageSourceSpec::default());
+    object.metadata = existing.cloned().unwrap_or(object.metadata);
+    supply.mark(&mut object, source, terms);
     if let Some(owner) = package.owner_ref(group) {
-        let owners = metadata.owner_references.get_or_insert_default();
+        let owners = object.owner_references_mut();
         if !owners.iter().any(|other| other.uid == owner.uid) {
             owners.retain(|other| other.kind != owner.kind);
             owners.push(owner);
         }
     }
-    if existing == Some(&metadata) {
-        return Decision::Keep(Selection::Selected);
-    }
-    let source = PackageSource::new(group, selected.package, selected.release.spec().clone());
-    Decision::Write(Box::new(PackageSource { metadata, ..source }))
+    (existing != Some(&object.metadata)).then(|| {
+        object.spec = source.spec.clone();
+        object
+    })
 }
 
 #[cfg(test)]
 mod tests {
+    use kube::api::ObjectMeta;
+    use kubepkg_api::keys;
     use kubepkg_repo::{Accepted, Admission, Index, IndexBuilder};
     use serde_json::{Value, from_value, json};
 
@@ -119,7 +98,7 @@ mod tests {
     fn accepted(name: &str, version: &str) -> Accepted {
         let mut builder = IndexBuilder::default();
         let source = json!({ "metadata": { "name": "app" }, "spec": { "version": version } });
-        builder.add("test", from_value(source).unwrap()).unwrap();
+        builder.insert("test", from_value(source).unwrap()).unwrap();
         let text = builder.build(jiff::Timestamp::UNIX_EPOCH, None).unwrap();
         Accepted::trusted(name, 0, Index::parse(text.as_bytes()).unwrap())
     }
@@ -152,16 +131,23 @@ mod tests {
     ) -> Result<PackageSource, Selection> {
         let package =
             from_value(json!({ "metadata": { "name": "app", "uid": "1" }, "spec": spec })).unwrap();
-        match decide(
-            &package,
-            existing,
+        let mut view = kubepkg_plan::Snapshot::default();
+        view.packages.insert("app".to_owned(), package);
+        view.sources.extend(existing.map(|metadata| {
+            let source = json!({ "metadata": metadata, "spec": { "version": "1.0.0" } });
+            ("app".to_owned(), from_value(source).unwrap())
+        }));
+        let (catalog, outages) = (state.catalog(Admission::default()), state.outages());
+        let supply = Supply::new(&view, Some(&catalog), &outages);
+        let forecast = supply.forecast().remove("app").unwrap();
+        let decision = decide(
+            &supply,
             state,
-            &state.catalog(Admission::default()),
+            &view.packages["app"],
+            forecast,
             &ApiGroup::default(),
-        ) {
-            Decision::Write(source) => Ok(*source),
-            Decision::Keep(selection) => Err(selection),
-        }
+        );
+        decision.source.ok_or(decision.selection)
     }
 
     #[test]
@@ -170,10 +156,10 @@ mod tests {
         let mut source = run(&state, &json!({}), None).unwrap();
         assert_eq!(source.spec.version, "1.0.0");
         assert_eq!(source.labels()[keys::REPOSITORY_LABEL], "vendor");
-        assert_eq!(
+        assert!(matches!(
             run(&state, &json!({}), Some(&source.metadata)),
-            Err(Selection::Selected)
-        );
+            Err(Selection::Selected(..))
+        ));
 
         source.owner_references_mut()[0].uid = "an earlier Package".to_owned();
         let adopted = run(&state, &json!({}), Some(&source.metadata)).unwrap();
@@ -182,10 +168,10 @@ mod tests {
 
     #[test]
     fn hand_written_source_wins() {
-        assert_eq!(
+        assert!(matches!(
             run(&state(|_| ()), &json!({}), Some(&ObjectMeta::default())),
-            Err(Selection::Selected)
-        );
+            Err(Selection::Selected(..))
+        ));
     }
 
     #[test]
@@ -217,7 +203,7 @@ mod tests {
         let installed = run(&state(|_| ()), &json!({}), None).unwrap();
         assert!(matches!(
             run(&never_loaded, &json!({}), Some(&installed.metadata)),
-            Err(Selection::Unavailable(_))
+            Err(Selection::Selected(..))
         ));
     }
 

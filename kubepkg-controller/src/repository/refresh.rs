@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use kube::api::PostParams;
-use kubepkg_api::extended::Repository;
 use kubepkg_api::reason::ExpiryReason;
+use kubepkg_api::v1::Repository;
 use kubepkg_api::{RepositoryReason, chain, condition, keys};
 use kubepkg_repo::{Accepted, Expiry, LoadError};
 use tokio::sync::watch::Sender;
@@ -56,7 +56,7 @@ async fn refresh(
         .and_then(|subscription| subscription.accepted.clone());
     let result = context
         .loader
-        .refresh(&mut repository, previous.as_ref(), Timestamp::now())
+        .update(&mut repository, previous.as_ref(), (context.now)())
         .await;
     if let Err(error) = &result {
         tracing::warn!(
@@ -65,7 +65,7 @@ async fn refresh(
             "failed to refresh the index"
         );
     }
-    let wait = conclude(&mut repository, result.as_ref(), Timestamp::now());
+    let wait = conclude(&mut repository, result.as_ref(), (context.now)());
     // The status is stored before the index is used, so a crash cannot forget what was accepted.
     if repository.status != before {
         api.replace_status(name, &PostParams::default(), &repository)
@@ -78,7 +78,7 @@ async fn refresh(
             .is_some_and(|subscription| subscription.finish(result.ok()))
     });
     if let (Some(observer), Some(status)) = (&context.observer, &repository.status) {
-        observer.updated(name, status);
+        observer.refreshed(name, status);
     }
     Ok(wait)
 }
@@ -125,7 +125,7 @@ fn conclude(
     );
 
     if status.index_expires.is_some() || status.root_expires.is_some() {
-        let expiry = Expiry::of(status, now);
+        let expiry = Expiry::of_status(status, now);
         let reason = expiry.map_or(ExpiryReason::NotExpiring, |expiry| expiry.reason());
         let message = expiry.map(|expiry| expiry.to_string()).unwrap_or_default();
         condition::set(
@@ -159,7 +159,7 @@ fn conclude(
 #[cfg(test)]
 mod tests {
     use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-    use kubepkg_api::extended::RepositorySpec;
+    use kubepkg_api::v1::RepositorySpec;
     use kubepkg_api::{ApiGroup, Kind};
     use kubepkg_repo::Index;
 

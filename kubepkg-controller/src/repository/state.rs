@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use kubepkg_plan::Outage;
 use kubepkg_repo::{Accepted, Admission, Catalog};
 
 #[derive(Clone, Debug, Default)]
@@ -23,6 +24,20 @@ pub(super) struct Subscription {
 }
 
 impl State {
+    /// The repositories whose content is unknown. Indexes are lost on restart, so one that used to work still shadows.
+    pub(super) fn outages(&self) -> Vec<Outage> {
+        let unknown = self
+            .subscriptions
+            .iter()
+            .filter(|(_, s)| s.pending || s.accepted.is_none());
+        let mut outages: Vec<_> = unknown.collect();
+        outages.sort_by_key(|(_, s)| !s.pending);
+        let outages = outages.into_iter();
+        outages
+            .map(|(name, s)| Outage::new(name, s.priority, s.pending || s.established))
+            .collect()
+    }
+
     pub(super) fn catalog(&self, admission: Admission) -> Catalog {
         let loaded = self.subscriptions.values().filter_map(|subscription| {
             Some(

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use futures::StreamExt;
 use kube::api::ObjectMeta;
+use kube::runtime::reflector::store::Writer;
 use kube::runtime::watcher::Event;
 use kube::{Resource, ResourceExt};
 use kubepkg_api::Guarded;
-use kubepkg_api::extended::Repository;
+use kubepkg_api::v1::Repository;
 use tokio::sync::watch::Sender;
 use tokio::task::JoinSet;
 
@@ -23,9 +24,11 @@ struct Worker {
 }
 
 pub(super) async fn run(context: &Context, state: &Sender<State>) {
-    let (store, mut events) = context.watch::<Guarded<Repository>>(|_| {});
+    let mut writer = Writer::new(context.group.clone());
+    let (store, mut events) = (writer.as_reader(), context.watch::<Guarded<Repository>>());
     let mut workers = BTreeMap::<String, Worker>::new();
     while let Some(event) = events.next().await {
+        writer.apply_watcher_event(&event);
         if matches!(event, Event::Init | Event::InitApply(_)) {
             continue;
         }

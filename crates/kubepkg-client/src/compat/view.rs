@@ -22,7 +22,7 @@ pub struct View {
 }
 
 impl From<Inventory> for View {
-    fn from(from: Inventory) -> Self {
+    fn from(Inventory(from): Inventory) -> Self {
         Self {
             packages: convert(from.packages),
             sources: convert(from.sources),
@@ -34,9 +34,9 @@ impl From<Inventory> for View {
 impl AsInventory for View {
     fn inventory(&self) -> Cow<'_, Inventory> {
         let mut inventory = Inventory::default();
-        *inventory.packages_mut() = convert(self.packages.clone());
-        *inventory.sources_mut() = convert(self.sources.clone());
-        inventory.served_mut().clone_from(&self.served);
+        inventory.packages = convert(self.packages.clone());
+        inventory.sources = convert(self.sources.clone());
+        inventory.served.clone_from(&self.served);
         Cow::Owned(inventory)
     }
 }
@@ -52,12 +52,12 @@ impl View {
     /// The inventory of one package.
     fn only(&self, name: &str) -> Inventory {
         let mut inventory = Inventory::default();
-        *inventory.packages_mut() = convert(
+        inventory.packages = convert(
             self.packages
                 .get(name)
                 .map(|one| (name.to_owned(), one.clone())),
         );
-        *inventory.sources_mut() = convert(
+        inventory.sources = convert(
             self.sources
                 .get(name)
                 .map(|one| (name.to_owned(), one.clone())),

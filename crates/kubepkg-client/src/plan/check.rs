@@ -23,6 +23,33 @@ pub(super) fn constraints(outcome: &Outcome<'_>) -> Result<(), PlanError> {
     Ok(())
 }
 
+/// The operator refuses settings for a component that does not exist.
+pub(super) fn settings(outcome: &Outcome<'_>) -> Result<(), PlanError> {
+    for choice in outcome.planned() {
+        let components = choice
+            .source
+            .spec
+            .variant(&choice.variant)
+            .into_iter()
+            .flat_map(|variant| &variant.components);
+        let available: Vec<String> = components.map(|component| component.name.clone()).collect();
+        if let Some(component) = choice
+            .spec
+            .components
+            .keys()
+            .find(|name| !available.contains(name))
+        {
+            return Err(PlanError::StaleSettings {
+                package: choice.name.clone(),
+                version: choice.source.version().to_owned(),
+                component: component.clone(),
+                available,
+            });
+        }
+    }
+    Ok(())
+}
+
 /// No CRD of the plan is listed by another package, of the plan or installed.
 pub(super) fn crd_owners(outcome: &Outcome<'_>) -> Result<(), PlanError> {
     let mut choices: Vec<_> = outcome.choices.values().collect();

@@ -1,6 +1,8 @@
 //! Turns the solver's explanation into a [`PlanError`]. Where every package has only one version, a single rule is
 //! broken and the error names it; otherwise the error lists the facts.
 
+use std::collections::BTreeSet;
+
 use kubepkg_api::DEFAULT_VARIANT;
 use kubepkg_api::conflict::Party;
 use kubepkg_repo::SelectError;
@@ -8,7 +10,7 @@ use kubepkg_resolve::{Dependency, Fact, SolveError};
 
 use super::refusal::PlanError;
 use super::step::Why;
-use super::supply::Supply;
+use super::supply::{Supply, origin};
 use crate::suggest::similar;
 
 struct Failure<'s, 'a> {
@@ -24,8 +26,23 @@ pub(super) fn diagnose(supply: &Supply<'_>, error: SolveError) -> PlanError {
         };
     };
     let failure = Failure { supply, facts };
-    let specific = failure.missing().or_else(|| failure.single_rule());
-    let notes = failure.notes();
+    let specific = failure
+        .unreadable()
+        .or_else(|| failure.missing())
+        .or_else(|| failure.single_rule());
+    let mut notes = failure.notes();
+    let fixed = failure
+        .package_needs()
+        .map(|(need, _)| &need.name)
+        .filter(|name| supply.is_fixed(name));
+    notes.extend(fixed.collect::<BTreeSet<_>>().into_iter().map(|name| {
+        let why = if supply.is_held(name) {
+            "was rolled back"
+        } else {
+            "is locked by spec.digest"
+        };
+        format!("{name} {why}; name it in the command to move it")
+    }));
     specific.unwrap_or(PlanError::Unsatisfiable { error, notes })
 }
 
@@ -66,6 +83,11 @@ impl Failure<'_, '_> {
         self.facts
             .iter()
             .any(|fact| matches!(fact, Fact::Installed(pin, _) if pin.name == name))
+    }
+
+    fn unreadable(&self) -> Option<PlanError> {
+        self.package_needs()
+            .find_map(|(need, _)| PlanError::check_readable(self.supply, &need.name).err())
     }
 
     fn missing(&self) -> Option<PlanError> {
@@ -140,7 +162,7 @@ impl Failure<'_, '_> {
                     version,
                     constraint: constraint(need),
                     why,
-                    origin: source.origin(),
+                    origin: origin(source),
                 },
             });
         }

@@ -34,6 +34,9 @@ pub(super) fn notes(outcome: &Outcome<'_>, choice: &Choice<'_>, step: &Step) -> 
             ));
         }
     }
+    if choice.is_held {
+        notes.push("stays rolled back; upgrade it to move on".to_owned());
+    }
     if !choice.changed_values.is_empty() {
         notes.push(format!("sets values {}", choice.changed_values.join(", ")));
     }

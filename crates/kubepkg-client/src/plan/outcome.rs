@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use kubepkg_api::shape::{Member, Shape, ShapeError, merge_values, shapes};
+use kubepkg_api::shape::{Member, PassedBy, Shape, ShapeError, merge_values, shapes};
 use kubepkg_api::v1::PackageSpec;
-use kubepkg_api::{Component, Requirement};
+use kubepkg_api::{Component, Requirement, keys};
+use kubepkg_plan::{Snapshot, annotation};
 
 use super::proposal::enabled_components;
 use super::refusal::PlanError;
@@ -31,6 +32,8 @@ pub(super) struct Choice<'a> {
     pub(super) shape: Shape,
     /// It is installed, and what its requirers pass to it changes.
     pub(super) reshaped: bool,
+    /// It stays as it was rolled back, and takes no new shape.
+    pub(super) is_held: bool,
     pub(super) changed_values: Vec<String>,
 }
 
@@ -38,6 +41,12 @@ impl Choice<'_> {
     pub(super) fn components(&self) -> impl Iterator<Item = &Component> {
         enabled_components(self.source.spec, &self.variant, &self.spec)
     }
+}
+
+/// What a package's requirers last passed to it, which it keeps when they go.
+pub(super) fn last_shape<'a>(view: &'a Snapshot, name: &str) -> Option<&'a PassedBy> {
+    let reset = annotation(view.packages.get(name)?, keys::RESET_SHAPE);
+    view.history(name).next_back()?.last_shape(reset)
 }
 
 pub(super) struct Outcome<'a> {
@@ -52,17 +61,19 @@ impl<'a> Outcome<'a> {
     pub(super) fn new(before: &'a Inventory, choices: Vec<Choice<'a>>) -> Result<Self, PlanError> {
         let installed = before.packages.iter().filter(|(_, package)| stays(package));
         let old = shapes(installed.filter_map(|(name, package)| {
-            Some(Member::of(
-                name,
-                &package.spec,
-                &before.sources.get(name)?.spec,
-            ))
+            Some(
+                Member::of(name, &package.spec, before.installed_source(name)?)
+                    .keeping(last_shape(before, name)),
+            )
         }));
-        let new = shapes(
-            choices
-                .iter()
-                .map(|choice| Member::of(&choice.name, &choice.spec, choice.source.spec)),
-        );
+        let new = shapes(choices.iter().map(|choice| {
+            let is_reset = choice
+                .target
+                .as_ref()
+                .is_some_and(|target| target.resets_shape);
+            Member::of(&choice.name, &choice.spec, choice.source.spec)
+                .keeping(last_shape(before, &choice.name).filter(|_| !is_reset))
+        }));
         let mut outcome = Self {
             before,
             choices: BTreeMap::new(),
@@ -88,9 +99,10 @@ impl<'a> Outcome<'a> {
                         (old.passed_variant(), old.values())
                             == (shape.passed_variant(), shape.values())
                     };
-                    choice.reshaped = old
-                        .get(&name)
-                        .is_some_and(|old| !old.as_ref().is_ok_and(same));
+                    choice.reshaped = !choice.is_held
+                        && old
+                            .get(&name)
+                            .is_some_and(|old| !old.as_ref().is_ok_and(same));
                     choice.shape = shape;
                 }
                 Err(error) if choice.why.is_some() => return Err(outcome.refusal(error)),

@@ -66,6 +66,8 @@ pub struct Resolved {
     pub(crate) sets_values: bool,
     /// It gets a new revision even if its Package's generation stays.
     pub(crate) changes_indirectly: bool,
+    /// The digest of its source.
+    pub(crate) digest: String,
 }
 
 impl Resolved {

@@ -1,8 +1,9 @@
 //! Questions about what is available: newer versions, and the details of one package.
 
 use std::cmp::Ordering;
+use std::collections::BTreeMap;
 
-use kubepkg_api::{DEFAULT_VARIANT, PackageSourceSpec, chain};
+use kubepkg_api::{DEFAULT_VARIANT, PackageSourceSpec, Requirement, chain};
 use kubepkg_backend::{ChartSource, load_chart};
 use kubepkg_helm::ShowPart;
 use kubepkg_repo::{Offer, Release};
@@ -12,10 +13,10 @@ use serde_json::Value;
 
 use super::refusal::PlanError;
 use super::step::{Request, Why};
-use super::supply::Supply;
+use super::supply::{Supply, origin};
 use super::target::pin;
 use crate::suggest::similar;
-use crate::versions;
+use kubepkg_plan::versions;
 
 /// An installed package for which its repository has a newer version or build.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -32,7 +33,7 @@ pub struct Outdated {
     pub latest_build: i32,
     /// The repository.
     pub repository: String,
-    /// The constraint that the user chose, and the installed requirers, that exclude the newest version.
+    /// What excludes the newest version: the user's constraint, requirers, a rollback, a lock or suspension.
     pub held_by: Vec<String>,
 }
 
@@ -75,14 +76,23 @@ fn latest(offer: Offer<'_>) -> Option<&Release> {
         .or_else(|| offer.admitted().next())
 }
 
-pub(super) fn outdated(supply: &Supply<'_>, name: &str) -> Option<Outdated> {
+/// By package, those that need it.
+pub(super) type Requirers<'a> = BTreeMap<&'a str, Vec<(&'a str, Requirement)>>;
+
+pub(super) fn outdated(
+    supply: &Supply<'_>,
+    requirers: &Requirers<'_>,
+    name: &str,
+) -> Option<Outdated> {
     let view = supply.view;
     let (offer, current) = (supply.offer(name)?, view.installed_version(name)?);
     let release = latest(offer)?;
     let latest = release.version().original();
-    let builds = supply.stored(name).map_or(Ordering::Equal, |stored| {
-        stored.spec.build.cmp(&release.build())
-    });
+    let builds = view
+        .installed_source(name)
+        .map_or(Ordering::Equal, |running| {
+            running.build.cmp(&release.build())
+        });
     if versions::compare(&current, latest).then(builds).is_ge() {
         return None;
     }
@@ -90,29 +100,40 @@ pub(super) fn outdated(supply: &Supply<'_>, name: &str) -> Option<Outdated> {
         "its constraint",
         pin(view.packages.get(name)?, &current).to_owned(),
     )];
-    let required = view
-        .requirers(name)
-        .filter(|(_, need)| need.package == name)
-        .map(|(requirer, need)| (requirer, need.version));
+    let required = requirers
+        .get(name)
+        .into_iter()
+        .flatten()
+        .filter(|(_, need)| need.package == name);
+    let required = required.map(|(requirer, need)| (*requirer, need.version.clone()));
     let holds = own
         .into_iter()
         .chain(required)
         .filter(|(_, constraint)| kubepkg_resolve::satisfies(latest, constraint) == Ok(false));
+    let mut held_by: Vec<_> = holds
+        .map(|(holder, constraint)| format!("{holder} ({constraint})"))
+        .collect();
+    held_by.dedup();
+    let fixed = if supply.is_held(name) {
+        "a rollback"
+    } else {
+        "a lock"
+    };
+    held_by.extend(supply.is_fixed(name).then(|| fixed.to_owned()));
+    held_by.extend(view.is_suspended(name).then(|| "suspension".to_owned()));
+    let available = supply
+        .forecast
+        .get(name)
+        .and_then(|selection| selection.available.as_ref());
+    let misfit = available.filter(|available| held_by.is_empty() && available.version == latest);
+    held_by.extend(misfit.map(|available| available.held_by.clone()));
     Some(Outdated {
         package: name.to_owned(),
         current,
         latest: latest.to_owned(),
         latest_build: release.build(),
         repository: offer.repository().to_owned(),
-        held_by: holds
-            .map(|(holder, constraint)| format!("{holder} ({constraint})"))
-            .chain(
-                supply
-                    .view
-                    .is_suspended(name)
-                    .then(|| "suspension".to_owned()),
-            )
-            .collect(),
+        held_by,
     })
 }
 
@@ -123,6 +144,7 @@ pub(super) fn details(
 ) -> Result<Details, PlanError> {
     let (package, constraint) = (request.package.to_string(), &request.constraint);
     PlanError::check_constraint(constraint, || package.clone())?;
+    PlanError::check_readable(supply, &package)?;
     let offer = supply.offer(&package);
     let newest = offer
         .and_then(latest)
@@ -144,7 +166,7 @@ pub(super) fn details(
             version,
             constraint: constraint.clone(),
             why,
-            origin: source.origin(),
+            origin: origin(source),
         });
     }
     let available: Vec<_> = source

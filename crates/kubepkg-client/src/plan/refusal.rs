@@ -227,6 +227,33 @@ pub enum PlanError {
         /// The backend.
         backend: String,
     },
+    /// A repository that may be the one to supply a package cannot be read.
+    #[error(
+        "repository {repository} cannot be read, and {package} may come from it; nothing was written"
+    )]
+    #[non_exhaustive]
+    RepositoryUnavailable {
+        /// The package.
+        package: String,
+        /// The repository.
+        repository: String,
+    },
+    /// A Package has settings for a component that the planned version lacks.
+    #[error(
+        "{package} {version} has no component {component} (it has {}), but the Package has settings for it; move spec.components.{component} in the same edit that changes spec.version",
+        available.join(", ")
+    )]
+    #[non_exhaustive]
+    StaleSettings {
+        /// The package.
+        package: String,
+        /// The planned version.
+        version: String,
+        /// The component.
+        component: String,
+        /// The components of the planned variant.
+        available: Vec<String>,
+    },
 }
 
 fn because(why: &Why) -> String {
@@ -237,6 +264,19 @@ fn because(why: &Why) -> String {
 }
 
 impl PlanError {
+    /// Refuses to plan a package whose offer is unknown.
+    pub(super) fn check_readable(
+        supply: &kubepkg_plan::Supply<'_>,
+        package: &str,
+    ) -> Result<(), Self> {
+        supply.outage(package).map_or(Ok(()), |outage| {
+            Err(Self::RepositoryUnavailable {
+                package: package.to_owned(),
+                repository: outage.repository.clone(),
+            })
+        })
+    }
+
     /// Fails unless `constraint` is blank or valid.
     pub(super) fn check_constraint(
         constraint: &str,

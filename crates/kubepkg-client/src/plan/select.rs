@@ -14,7 +14,7 @@ use kubepkg_resolve::{
 };
 
 use super::diagnose::diagnose;
-use super::outcome::Choice;
+use super::outcome::{Choice, last_shape};
 use super::refusal::PlanError;
 use super::step::Why;
 use super::supply::{Source, Supply};
@@ -79,19 +79,11 @@ fn installed<'a>(supply: &Supply<'a>) -> BTreeMap<&'a str, Installed<'a>> {
         .iter()
         .filter(|(_, package)| stays(package));
     let found: Vec<_> = staying
-        .filter_map(|(name, package)| {
-            Some((
-                name.as_str(),
-                package,
-                supply.selected(name, &package.spec.version)?,
-            ))
-        })
+        .filter_map(|(name, package)| Some((name.as_str(), package, supply.heading(name)?)))
         .collect();
-    let mut shapes = shapes(
-        found
-            .iter()
-            .map(|(name, package, source)| Member::of(name, &package.spec, source.spec)),
-    );
+    let mut shapes = shapes(found.iter().map(|(name, package, source)| {
+        Member::of(name, &package.spec, source.spec).keeping(last_shape(supply.view, name))
+    }));
     let entries = found.into_iter().map(|(name, package, source)| {
         let shape = shapes
             .remove(name)
@@ -281,8 +273,35 @@ impl<'a> Search<'_, 'a> {
         }
         if let Some(installed) = current.filter(|_| !self.touched.contains(name)) {
             self.excuse(&mut release, installed);
+            self.protect_running(&mut release);
         }
         Some(release)
+    }
+
+    /// Adds the requirements of the version that runs, which count until a package has really moved.
+    fn protect_running(&self, release: &mut Release) {
+        let running = self.supply.view.installed_needs(&release.name);
+        let running: Vec<_> = running
+            .iter()
+            .map(dependency)
+            .filter(|need| self.is_met(need))
+            .collect();
+        let variant = self
+            .installed
+            .get(release.name.as_str())
+            .map(|installed| &installed.variant);
+        for (_, needs) in release
+            .variants
+            .iter_mut()
+            .filter(|(name, _)| Some(name) == variant)
+        {
+            let missing: Vec<_> = running
+                .iter()
+                .filter(|need| !needs.contains(need))
+                .cloned()
+                .collect();
+            needs.extend(missing);
+        }
     }
 
     /// Drops the statements of an installed package that are already violated, unless they concern the plan.
@@ -399,6 +418,7 @@ impl<'a> Search<'_, 'a> {
             needs,
             shape: Shape::default(),
             reshaped: false,
+            is_held: self.supply.is_held(name),
             changed_values: Vec::new(),
         })
     }

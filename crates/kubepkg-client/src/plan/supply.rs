@@ -1,177 +1,129 @@
-//! Which versions of a package the operator could run, and which one it would select for a constraint.
+//! The versions that the solver may choose from, and the one that the operator selects for a constraint.
 
-use std::cell::OnceCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::ops::Deref;
 
-use kubepkg_api::PackageSourceSpec;
-use kubepkg_repo::{Catalog, Offer, Release};
+pub(super) use kubepkg_plan::Source;
+use kubepkg_plan::{Forecast, Terms};
 
 use super::step::Origin;
-use crate::inventory::{Inventory, repository_of, stays};
-use crate::versions;
 
-/// One version of a package.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Source<'a> {
-    pub(super) spec: &'a PackageSourceSpec,
-    pub(super) repository: Option<&'a str>,
-    pub(super) release: Option<&'a Release>,
+pub(super) fn origin(source: Source<'_>) -> Origin {
+    source
+        .repository
+        .map_or(Origin::Local, |name| Origin::Repository(name.to_owned()))
 }
 
-impl<'a> Source<'a> {
-    fn published(repository: &'a str, release: &'a Release) -> Self {
-        Self {
-            spec: release.spec(),
-            repository: Some(repository),
-            release: Some(release),
-        }
-    }
-
-    pub(super) fn version(self) -> &'a str {
-        self.spec.version_or_unversioned()
-    }
-
-    pub(super) fn has_version(self, version: &str) -> bool {
-        versions::compare(self.version(), version).is_eq()
-    }
-
-    pub(super) fn origin(self) -> Origin {
-        self.repository
-            .map_or(Origin::Local, |name| Origin::Repository(name.to_owned()))
-    }
-}
-
+/// The operator's own view of the offer, and where each package is heading without a plan.
 pub(super) struct Supply<'a> {
-    pub(super) view: &'a Inventory,
-    pub(super) catalog: Option<&'a Catalog>,
-    providers: OnceCell<BTreeMap<&'a str, BTreeSet<&'a str>>>,
+    offered: kubepkg_plan::Supply<'a>,
+    pub(super) forecast: Forecast<'a>,
+    /// The packages for which only one source will do.
+    pub(super) locked: BTreeMap<String, Source<'a>>,
+    /// The packages that a person asks to move.
+    named: Vec<String>,
+}
+
+impl<'a> Deref for Supply<'a> {
+    type Target = kubepkg_plan::Supply<'a>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.offered
+    }
 }
 
 impl<'a> Supply<'a> {
-    pub(super) fn new(view: &'a Inventory, catalog: Option<&'a Catalog>) -> Self {
+    pub(super) fn new(offered: kubepkg_plan::Supply<'a>, named: Vec<String>) -> Self {
+        let offered = offered.moving(named.clone());
         Self {
-            view,
-            catalog,
-            providers: OnceCell::new(),
+            forecast: offered.forecast(),
+            offered,
+            locked: BTreeMap::new(),
+            named,
         }
     }
 
-    /// The PackageSource in the cluster.
-    pub(super) fn stored(&self, name: &str) -> Option<Source<'a>> {
-        let source = self.view.sources.get(name)?;
-        Some(Source {
-            spec: &source.spec,
-            repository: repository_of(source),
-            release: None,
-        })
+    pub(super) fn is_named(&self, name: &str) -> bool {
+        self.named.iter().any(|named| named == name)
     }
 
-    pub(super) fn is_hand_written(&self, name: &str) -> bool {
-        self.stored(name)
-            .is_some_and(|source| source.repository.is_none())
+    /// The source that an installed package ends up with if nobody asks for another.
+    pub(super) fn heading(&self, name: &str) -> Option<Source<'a>> {
+        let selected = self.forecast.get(name)?.source.as_ref().ok().copied();
+        let source = selected
+            .or_else(|| self.stored(name))
+            .or_else(|| self.running(name))?;
+        // The index entry tells a plan that the operator needs that index.
+        let mut published = self.offer(name).into_iter().flat_map(|offer| {
+            let same = offer
+                .admitted()
+                .filter(move |release| source.has_version(release.version().original()));
+            same.map(move |release| Source::published(offer.repository(), release))
+        });
+        Some(
+            published
+                .find(|other| other.spec == source.spec)
+                .unwrap_or(source),
+        )
     }
 
-    pub(super) fn is_being_removed(&self, name: &str) -> bool {
-        self.view
-            .packages
-            .get(name)
-            .is_some_and(|package| !stays(package))
-    }
-
-    /// The only repository that the Package allows.
-    pub(super) fn repository(&self, name: &str) -> Option<&'a str> {
-        self.view
-            .packages
-            .get(name)
-            .map(|package| package.spec.repository.as_str())
-    }
-
-    pub(super) fn offer(&self, name: &str) -> Option<Offer<'a>> {
-        self.catalog
-            .filter(|_| !self.is_hand_written(name))?
-            .offer(name, self.repository(name))
-    }
-
-    /// The newest admitted build of each version, and the stored source if the repository no longer has its version.
+    /// One source for each version: the newest admitted build, or what an installed package has.
     pub(super) fn sources(&self, name: &str) -> Vec<Source<'a>> {
         if self.is_being_removed(name) {
             return Vec::new();
         }
-        let mut sources = Vec::new();
-        if let Some(offer) = self.offer(name) {
-            let mut releases: Vec<_> = offer.admitted().collect();
-            releases.dedup_by(|a, b| a.version() == b.version());
-            sources.extend(
+        let heading = self.heading(name);
+        if let Some(only) = self
+            .locked
+            .get(name)
+            .copied()
+            .or(heading.filter(|_| self.is_fixed(name)))
+        {
+            return vec![only];
+        }
+        let offer = self.offer(name);
+        let mut releases: Vec<_> = offer
+            .into_iter()
+            .flat_map(kubepkg_repo::Offer::admitted)
+            .collect();
+        releases.dedup_by(|a, b| a.version() == b.version());
+        let mut sources: Vec<_> = offer
+            .into_iter()
+            .flat_map(|offer| {
                 releases
-                    .into_iter()
-                    .map(|release| Source::published(offer.repository(), release)),
-            );
-            if !self.view.is_installed(name) {
-                return sources;
+                    .iter()
+                    .map(move |release| Source::published(offer.repository(), release))
+            })
+            .collect();
+        let running = self.running(name).filter(|_| !self.is_hand_written(name));
+        let stored = self.stored(name).filter(|_| offer.is_none());
+        for own in [heading, running, stored].into_iter().flatten() {
+            match sources
+                .iter_mut()
+                .find(|other| other.has_version(own.version()))
+            {
+                Some(other)
+                    if !self.is_named(name)
+                        && heading.is_some_and(|heading| heading.spec == own.spec) =>
+                {
+                    *other = own
+                }
+                Some(_) => {}
+                None => sources.push(own),
             }
         }
-        let stored = self.stored(name).filter(|stored| {
-            !sources
-                .iter()
-                .any(|source| source.has_version(stored.version()))
-        });
-        sources.extend(stored);
         sources
     }
 
-    /// The source that a Package with this constraint ends up with. Without a match, the operator keeps the stored one.
+    /// The source that a Package ends up with when it is given this constraint.
     pub(super) fn selected(&self, name: &str, constraint: &str) -> Option<Source<'a>> {
-        let catalog = self.catalog.filter(|_| !self.is_hand_written(name));
-        let selected = catalog
-            .and_then(|catalog| catalog.select(name, constraint, self.repository(name)).ok());
-        selected
-            .map(|selected| Source::published(selected.repository, selected.release))
+        let mut terms = Terms::default();
+        constraint.clone_into(&mut terms.version);
+        self.repository(name)
+            .unwrap_or_default()
+            .clone_into(&mut terms.repository);
+        self.requested(name, &terms)
+            .ok()
             .or_else(|| self.stored(name))
-    }
-
-    /// The name of every known package.
-    pub(super) fn names(&self) -> impl Iterator<Item = &'a str> {
-        let published = self
-            .catalog
-            .into_iter()
-            .flat_map(Catalog::offers)
-            .map(|offer| offer.package().name());
-        self.view
-            .sources
-            .keys()
-            .map(String::as_str)
-            .chain(published)
-    }
-
-    /// Packages that list a capability in some version.
-    pub(super) fn providers(&self, capability: &str) -> Vec<&'a str> {
-        let providers = self.providers.get_or_init(|| {
-            let mut providers: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-            for name in self.names() {
-                let published = self
-                    .offer(name)
-                    .into_iter()
-                    .flat_map(|offer| offer.package().releases())
-                    .flat_map(Release::provides);
-                for capability in self
-                    .stored(name)
-                    .into_iter()
-                    .flat_map(|source| &source.spec.provides)
-                    .chain(published)
-                {
-                    providers
-                        .entry(capability.as_str())
-                        .or_default()
-                        .insert(name);
-                }
-            }
-            providers
-        });
-        providers
-            .get(capability)
-            .into_iter()
-            .flatten()
-            .copied()
-            .collect()
     }
 }

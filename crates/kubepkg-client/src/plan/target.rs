@@ -7,9 +7,9 @@ use super::step::Request;
 use super::supply::Supply;
 use crate::inventory::dependency_reason;
 use crate::lock::Locked;
-use crate::versions;
+use kubepkg_plan::versions;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Target {
     pub(super) name: String,
     /// The versions that the solver may select.
@@ -20,6 +20,10 @@ pub(super) struct Target {
     pub(super) variant: Option<String>,
     /// Why it is installed, if it counts as a dependency.
     pub(super) dependency: Option<String>,
+    /// The `spec.digest` to write.
+    pub(super) digest: Option<String>,
+    /// It drops what former requirers passed to it.
+    pub(super) resets_shape: bool,
 }
 
 impl Target {
@@ -29,8 +33,22 @@ impl Target {
             allowed: request.constraint.clone(),
             constraint: Some(request.constraint.clone()),
             variant: variant.map(str::to_owned),
-            dependency: None,
+            ..Self::default()
         }
+    }
+
+    /// An installed package whose settings change. It keeps its version, its constraint and its role.
+    pub(super) fn configure(supply: &Supply<'_>, request: &Request, variant: Option<&str>) -> Self {
+        let mut target = Self::install(request, variant);
+        if let Some(package) = supply.view.packages.get(&target.name) {
+            let version = supply
+                .heading(&target.name)
+                .map(|source| versions::exactly(source.version()));
+            target.allowed = version.unwrap_or_default();
+            target.constraint = None;
+            target.dependency = dependency_reason(package).map(str::to_owned);
+        }
+        target
     }
 
     pub(super) fn upgrade(
@@ -73,6 +91,8 @@ impl Target {
             constraint: Some(locked.constraint()),
             variant: Some(locked.own_variant().to_owned()),
             dependency: locked.dependency.clone(),
+            digest: Some(locked.digest.to_string()),
+            ..Self::default()
         }
     }
 }
@@ -80,8 +100,8 @@ impl Target {
 /// The constraint of a Package at this version, if the user chose it. Constraints that plans derived may change.
 pub(super) fn pin<'a>(package: &'a Package, version: &str) -> &'a str {
     let spec = &package.spec;
-    let derived =
-        dependency_reason(package).is_some() || spec.version == versions::patch_releases(version);
+    let derived = (dependency_reason(package).is_some() && spec.digest.is_empty())
+        || spec.version == versions::patch_releases(version);
     if derived || spec.accepts(version) != Ok(true) {
         ""
     } else {

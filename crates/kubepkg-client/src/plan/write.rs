@@ -3,17 +3,18 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
-use kubepkg_api::v1::Package;
-use kubepkg_api::{Requirement, keys};
+use kubepkg_api::v1::{Package, PackageSpec, PackageStatus};
+use kubepkg_api::{PackageReason, Requirement, keys};
+use kubepkg_plan::intent::Intent;
 
 use super::notes::notes;
 use super::outcome::{Choice, Outcome};
 use super::proposal::Resolved;
 use super::step::{Action, Step, Why, Write};
-use super::supply::Supply;
-use crate::goal::ready;
+use super::supply::{Supply, origin};
+use crate::goal::{needs_retry, next_token, ready, reason};
 use crate::inventory::dependency_reason;
-use crate::versions;
+use kubepkg_plan::versions;
 
 pub(super) fn step(
     supply: &Supply<'_>,
@@ -23,14 +24,22 @@ pub(super) fn step(
 ) -> (Step, Resolved) {
     let package = supply.view.packages.get(&choice.name);
     let why = choice.why.clone().unwrap_or(Why::Requested);
-    let annotations = annotations(package, choice, &why);
-    let old_source = outcome
+    let annotations = annotations(supply, package, choice, &why);
+    let stored = outcome
         .before
         .sources
         .get(&choice.name)
         .map(|source| &source.spec);
+    let old_source = if choice.is_held {
+        Some(choice.source.spec)
+    } else {
+        stored
+    };
     let mut spec = choice.spec.clone();
     spec.version = constraint(supply, outcome, choice);
+    if supply.is_named(&choice.name) {
+        write_pins(supply, choice, &mut spec);
+    }
     #[allow(deprecated, reason = "fills the released field")]
     let resolved = Resolved {
         name: choice.name.clone(),
@@ -48,11 +57,15 @@ pub(super) fn step(
         changes_indirectly: choice.reshaped
             || old_source != Some(choice.source.spec)
             || annotations.contains_key(keys::RETRY),
+        digest: choice.source.digest(),
         annotations,
     };
     let from = supply.view.installed_version(&choice.name);
     let (to, build) = (choice.source.version(), choice.source.spec.build);
-    let builds = old_source.map_or(Ordering::Equal, |old| old.build.cmp(&build));
+    let builds = outcome
+        .before
+        .installed_source(&choice.name)
+        .map_or(Ordering::Equal, |old| old.build.cmp(&build));
     let mut step = Step {
         action: match from
             .as_ref()
@@ -68,7 +81,7 @@ pub(super) fn step(
         to: to.to_owned(),
         build,
         variant: choice.variant.clone(),
-        origin: choice.source.origin(),
+        origin: origin(choice.source),
         why,
         notes: Vec::new(),
         write: write(package, &resolved),
@@ -77,7 +90,24 @@ pub(super) fn step(
     (step, resolved)
 }
 
+/// Pins the digest of a lock and lifts one that the request moves on from. A lower repository has to be named.
+fn write_pins(supply: &Supply<'_>, choice: &Choice<'_>, spec: &mut PackageSpec) {
+    let (target, source) = (choice.target.as_ref(), choice.source);
+    match target.and_then(|target| target.digest.as_ref()) {
+        Some(digest) if source.repository.is_some() => spec.digest.clone_from(digest),
+        None if target.is_some_and(|target| target.constraint.is_none())
+            && spec.digest == source.digest() => {}
+        _ => spec.digest.clear(),
+    }
+    if let Some((origin, repository)) = supply.fallen_from(&choice.name).zip(source.repository)
+        && origin != repository
+    {
+        repository.clone_into(&mut spec.repository);
+    }
+}
+
 fn annotations(
+    supply: &Supply<'_>,
     package: Option<&Package>,
     choice: &Choice<'_>,
     why: &Why,
@@ -95,18 +125,37 @@ fn annotations(
     if changes_mark {
         annotations.insert(keys::DEPENDENCY, dependency);
     }
-    // A requested rollback holds until the desired state changes, which selecting the same version again would not do.
-    let version = choice.source.version();
-    if let Some(package) = package
-        && let Some(status) = &package.status
-        && ready(package).is_some_and(|condition| condition.status == "True")
-        && status.version != version
-        && status.history.iter().any(|entry| entry.version == version)
+    let Some(package) = package else {
+        return annotations;
+    };
+    // The same request again changes nothing, so it has to say that it ends a rollback or retries a failure.
+    let (name, version) = (&choice.name, choice.source.version());
+    let was_left = |status: &PackageStatus| {
+        ready(package).is_some_and(|condition| condition.status == "True")
+            && status.version != version
+            && status.history.iter().any(|entry| entry.version == version)
+    };
+    let is_rolled_back = supply.view.hold(name).is_some()
+        || reason(package) == Some(PackageReason::RolledBack)
+        || (supply.view.running(name).is_none() && package.status.as_ref().is_some_and(was_left));
+    let is_moved =
+        supply.is_named(name) || (choice.target.is_none() && supply.view.hold(name).is_none());
+    if (is_rolled_back && is_moved) || (needs_retry(package) && !choice.is_held) {
+        annotations.insert(keys::RETRY, Some(next_token(package, keys::RETRY)));
+    }
+    if choice
+        .target
+        .as_ref()
+        .is_some_and(|target| target.resets_shape)
+        && choice.reshaped
     {
         annotations.insert(
-            keys::RETRY,
-            Some(format!("after-revision-{}", status.current_revision)),
+            keys::RESET_SHAPE,
+            Some(next_token(package, keys::RESET_SHAPE)),
         );
+    }
+    if Intent::of(package).is_some_and(|intent| !intent.is_active()) && choice.target.is_some() {
+        annotations.insert(keys::PLAN, None);
     }
     annotations
 }
@@ -138,6 +187,13 @@ fn constraint(supply: &Supply<'_>, outcome: &Outcome<'_>, choice: &Choice<'_>) -
     let package = supply.view.packages.get(&choice.name);
     let version = choice.source.version();
     let patches = versions::patch_releases(version);
+    let stays = supply
+        .heading(&choice.name)
+        .is_some_and(|heading| heading.has_version(version));
+    let is_configured = choice.target.is_some() && !supply.is_named(&choice.name) && stays;
+    if let Some(package) = package.filter(|_| is_configured || supply.is_fixed(&choice.name)) {
+        return package.spec.version.clone();
+    }
     let required = || {
         outcome
             .requirements_on(&choice.name)
@@ -163,10 +219,12 @@ fn constraint(supply: &Supply<'_>, outcome: &Outcome<'_>, choice: &Choice<'_>) -
         versions::all_of(required().chain([wanted.as_str(), &patches])),
     ];
     let selects = |constraint: &String| {
+        let is_unchanged = package.is_some_and(|package| package.spec.version == *constraint);
         kubepkg_resolve::satisfies(version, constraint) == Ok(true)
-            && supply
-                .selected(&choice.name, constraint)
-                .is_some_and(|source| source.has_version(version))
+            && ((is_unchanged && stays)
+                || supply
+                    .selected(&choice.name, constraint)
+                    .is_some_and(|source| source.has_version(version)))
     };
     narrowed
         .into_iter()

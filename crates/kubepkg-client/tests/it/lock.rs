@@ -47,10 +47,7 @@ fn every_difference_is_named() {
     let refusal = |world: World, lock: Lock| world.planner().locked(&lock).unwrap_err().to_string();
     assert_eq!(
         refusal(
-            World::new([
-                plain("lib@1.0.0"),
-                source("lib@1.0.0", json!({ "build": 2 }))
-            ]),
+            World::new([source("lib@1.0.0", json!({ "build": 2 }))]),
             lock()
         ),
         "cannot reproduce the lock file:\n  distro 1.0.0 is not available\n  lib 1.0.0 is locked at build 0, but build 2 would be installed"

@@ -71,7 +71,7 @@ fn the_constraint_excludes_versions_that_the_solver_rejected() {
 fn an_already_broken_package_blocks_only_plans_that_touch_it() {
     let mut world = distribution();
     world.install("distro@1");
-    world.view.packages_mut().remove("lib");
+    world.view.packages.remove("lib");
     assert_eq!(world.install("other"), ["install other 1.0.0 (~1.0)"]);
     assert_eq!(world.install("lib"), ["install lib 1.1.0 (~1.1)"]);
 }
@@ -90,18 +90,9 @@ fn hand_written_sources_win_and_repositories_shadow() {
             .refusal("lib@2")
             .contains("available versions of lib: 1.0.5")
     );
-    world
-        .view
-        .packages_mut()
-        .get_mut("lib")
-        .unwrap()
-        .spec
-        .repository = "main".into();
+    world.view.packages.get_mut("lib").unwrap().spec.repository = "main".into();
     assert_eq!(world.install("lib@2"), ["upgrade lib 2.0.0 (2)"]);
-    world
-        .view
-        .sources_mut()
-        .insert("lib".into(), plain("lib@1.9.0"));
+    world.view.sources.insert("lib".into(), plain("lib@1.9.0"));
     assert_eq!(world.install("distro")[0], "downgrade lib 1.9.0 (~1.9)");
 }
 

@@ -89,7 +89,7 @@ fn details_and_reasons() {
         world.view.why("lib").unwrap().children[0].message,
         "1.0.0, requires package lib ^1, requested"
     );
-    world.view.packages_mut().remove("distro");
+    world.view.packages.remove("distro");
     assert_eq!(
         world.view.why("lib").unwrap().message,
         "1.1.0, no longer required"

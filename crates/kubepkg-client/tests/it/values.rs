@@ -27,7 +27,7 @@ fn values_merge_into_the_requested_package_unless_another_is_named() {
     world.values.set("main.password=hunter2").unwrap();
     assert_eq!(world.notes("app", "app"), ["sets values main.password"]);
     world.install("app");
-    let values = |name: &str| json!(world.view.packages()[name].spec.components["main"].values);
+    let values = |name: &str| json!(world.view.packages[name].spec.components["main"].values);
     assert_eq!(
         values("app"),
         json!({ "size": 10_000_000, "image": { "name": "a", "tag": "7" }, "limits": null, "password": "hunter2" })

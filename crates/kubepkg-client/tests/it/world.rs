@@ -122,7 +122,7 @@ impl World {
                 .unwrap();
             let package = self
                 .view
-                .packages_mut()
+                .packages
                 .entry(name.clone())
                 .or_insert_with(|| Package::new(&group, name, resolved.package.clone()));
             package.spec = resolved.package.clone();
@@ -147,7 +147,7 @@ impl World {
                     .clone()
                     .map(|name| (keys::REPOSITORY_LABEL.into(), name)),
             );
-            self.view.sources_mut().insert(name.clone(), source);
+            self.view.sources.insert(name.clone(), source);
             lines.push(format!(
                 "{} {name} {} ({})",
                 step.action.as_str(),

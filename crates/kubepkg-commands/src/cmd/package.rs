@@ -9,6 +9,7 @@ mod install;
 mod list;
 mod lock;
 mod remove;
+mod retry;
 mod rollback;
 mod status;
 mod suspend;
@@ -50,8 +51,10 @@ pub(crate) enum Command {
     Lock(lock::Arguments),
     /// Show the revisions of a package
     History(history::Arguments),
-    /// Roll a package back to an earlier revision
+    /// Roll a package or a whole platform back to the last state that worked
     Rollback(rollback::Arguments),
+    /// Apply packages again at once, after a failure or a rollback
+    Retry(retry::Arguments),
     /// Stop upgrades, retries and drift correction of packages
     Suspend(suspend::Arguments),
     /// Resume suspended packages
@@ -79,10 +82,11 @@ pub(crate) async fn run(
         Command::Why { package } => status::why(package, context).await,
         Command::List => list::run(context).await,
         Command::History(arguments) => history::run(arguments, context).await,
-        Command::Rollback(arguments) => rollback::run(arguments, context).await,
+        Command::Rollback(arguments) => Box::pin(rollback::run(arguments, context)).await,
+        Command::Retry(arguments) => Box::pin(retry::run(arguments, context)).await,
         Command::Suspend(arguments) => Box::pin(suspend::run(arguments, true, context)).await,
         Command::Resume(arguments) => Box::pin(suspend::run(arguments, false, context)).await,
-        Command::Remove(arguments) => remove::run(arguments, context).await,
+        Command::Remove(arguments) => Box::pin(remove::run(arguments, context)).await,
     };
     match result {
         Err(error) => Err(with_suggestion(error, context).await),

@@ -1,64 +1,68 @@
-//! Housekeeping of the history: at most one revision is `Applied`, and no more are kept than asked for.
+//! Keeps the history in order: at most one revision is `Applied`, and no more are kept than asked for.
 //!
-//! Both are decided from what is there, not from what was just done, so that a crash in the middle is made good by the
-//! next pass. Never pruned: the newest revision, the newest good one, which is what a rollback goes back to, and a failed one
-//! that still is the only record of a release.
+//! Both are decided from what is there, so the next pass completes what a crash interrupted. Failed attempts and the
+//! rollbacks after them go first, and never push a successful revision out.
 
 use kubepkg_api::Phase;
 
-use super::super::observed::Observed;
-use super::super::revision::Revision;
-use super::Action;
+use crate::package::state::State;
+use crate::package::step::{Action, Flow, first};
+use crate::package::stored::Stored;
 
-/// The next thing to put in order, if any.
-pub(super) fn housekeeping(o: &Observed) -> Option<Action> {
-    supersede(o).or_else(|| prune(o))
+pub(super) fn tidy(s: &State) -> Flow {
+    first(supersede(s))?;
+    first(excess(s).map(|revision| Action::Forget(revision.number)))
 }
 
-fn supersede(o: &Observed) -> Option<Action> {
-    let settled = o.revisions.iter().rev().find(|r| !r.is_in_flight())?;
-    let stale = o
+fn supersede(s: &State) -> Option<Action> {
+    let settled = s.revisions.iter().rfind(|r| !r.is_in_flight())?;
+    let stale = s
         .revisions
         .iter()
         .find(|r| r.number < settled.number && r.phase == Phase::Applied)?;
-    Some(Action::SetPhase {
-        revision: stale.number,
-        phase: Phase::Superseded,
-        message: String::new(),
-        permanent: false,
-    })
+    Some(Action::phase(
+        stale.number,
+        Phase::Superseded,
+        String::new(),
+    ))
 }
 
-fn prune(o: &Observed) -> Option<Action> {
-    if o.revisions.len() <= o.package.spec.history_limit() {
+fn excess(s: &State) -> Option<&Stored> {
+    let (limit, latest) = (s.package.spec.history_limit(), s.latest()?);
+    if s.revisions.len() <= limit {
         return None;
     }
-    let newest = o.latest()?.number;
-    let good = o
+    let running = s.running().map(|running| running.number);
+    // The failure that a recovery follows is what the status reports.
+    let reported = s
         .revisions
         .iter()
-        .rev()
-        .find(|r| r.is_good())
-        .map(|r| r.number);
-    let restoring = o.latest()?.restored_from;
-    let candidate = o.revisions.iter().find(|r| {
-        r.number != newest
-            && Some(r.number) != good
-            && Some(r.number) != restoring
-            && (good.is_some_and(|good| r.number < good) || is_covered(o, r, good))
-    })?;
-    Some(Action::Prune {
-        revision: candidate.number,
-    })
+        .rfind(|r| latest.record.is_recovery() && r.restored_from.is_none());
+    let needed = [
+        Some(latest.number),
+        running,
+        latest.restored_from.filter(|_| latest.is_in_flight()),
+        reported.map(|r| r.number),
+    ];
+    let mut free = s
+        .revisions
+        .iter()
+        .filter(|r| !needed.contains(&Some(r.number)));
+    let is_success = |r: &&Stored| r.is_good() && !r.record.is_recovery();
+    let is_obsolete = |r: &&Stored| {
+        running.is_some_and(|running| r.number < running) || is_covered(s, r, running)
+    };
+    let has_too_many = s.revisions.iter().filter(is_success).count() > limit;
+    let attempt = free.clone().find(|r| !is_success(r) && is_obsolete(r));
+    attempt.or_else(|| free.find(is_success).filter(|_| has_too_many))
 }
 
-/// Whether every release that `revision` may have left behind is also on record elsewhere: in a newer revision or in the
-/// newest good one. Otherwise its record is all that tells of a release that is yet to be removed.
-fn is_covered(o: &Observed, revision: &Revision, good: Option<u64>) -> bool {
-    revision.components.iter().all(|component| {
-        o.revisions
-            .iter()
-            .filter(|r| r.number > revision.number || Some(r.number) == good)
-            .any(|r| r.owns(&component.placement))
-    })
+/// Whether all that a failed revision tells is on record elsewhere: the releases that it may have left behind, and that
+/// a version has run which cannot be rolled back.
+fn is_covered(s: &State, revision: &Stored, running: Option<u64>) -> bool {
+    let newer = || s.revisions.iter().filter(|r| r.number > revision.number);
+    let others = || newer().chain(running.and_then(|running| s.revision(running)));
+    revision.placements().all(|at| others().any(|r| r.owns(at)))
+        && (revision.record.is_rollback_safe
+            || newer().any(|r| !r.record.is_rollback_safe && r.restored_from.is_none()))
 }

@@ -1,84 +1,110 @@
 //! A rollback that somebody asked for, by the annotation `kubepkg.dev/rollback-to`.
 //!
-//! It is handled before every gate, needs no declaration that it is safe, and is never retried. The request is taken
-//! away in every case: once its revision is recorded, or with the reason why it was refused.
+//! It needs no declaration that it is safe, and is never retried. The request is removed in every case: once its
+//! revision or its intent is recorded, or with the reason why it was refused.
 
 use kube::ResourceExt;
-use kubepkg_api::{PackageReason, PackageSourceSpec, Phase, keys};
+use kubepkg_api::keys;
+use kubepkg_plan::intent::{Intent, RollbackRequest};
+use kubepkg_plan::rollback::target;
 
-use super::super::desired::{Inputs, digest};
-use super::super::observed::Observed;
-use super::super::report::Settled;
-use super::super::revision::NewRevision;
-use super::restore::{Reachable, reachable, restoring};
-use super::{Action, Decision, retry};
+use super::{admission, hooks, restore};
+use crate::package::desired::digest;
+use crate::package::gates;
+use crate::package::relations::{Graph, neighbours};
+use crate::package::state::State;
+use crate::package::step::{Action, Basis, Flow, Question, Step};
+use crate::package::stored::Stored;
 
-/// The next step of a rollback that was asked for; `None` when none was.
-pub(super) fn requested(o: &Observed, inputs: &Inputs) -> Option<Decision> {
-    o.package
-        .annotations()
-        .get(keys::ROLLBACK_TO)
-        .map(|request| go_back(o, inputs, request))
-}
-
-fn go_back(o: &Observed, inputs: &Inputs, request: &str) -> Decision {
-    let latest = o.latest();
-    let wanted: Option<u64> = request.parse().ok().filter(|n| *n > 0);
-    let Some(wanted) = wanted else {
-        return refuse(format!(
-            "annotation {} is {request:?}, which is not a revision number",
+pub(super) fn on_request(s: &State, graph: &Graph) -> Flow {
+    let Some(text) = s.package.annotations().get(keys::ROLLBACK_TO) else {
+        return Ok(());
+    };
+    let request = RollbackRequest::parse(text).ok_or_else(|| {
+        Action::RefuseRollback(format!(
+            "annotation {} is {text:?}, which is not a revision number",
             keys::ROLLBACK_TO
-        ));
+        ))
+    })?;
+    let (wanted, (leader, plan)) = (request.revision, request.with.unwrap_or_default());
+    // An intent recognises the refusal of its own request by this suffix.
+    let refuse = |why: String| {
+        let suffix = request
+            .with
+            .map(|_| format!(" (plan {leader}/{plan})"))
+            .unwrap_or_default();
+        Step::from(Action::RefuseRollback(why + &suffix))
     };
-    if latest.is_some_and(|r| r.is_in_flight() && r.requested && r.restored_from == Some(wanted)) {
-        return Decision::Act(Action::DropRollbackRequest);
-    }
-    let Some(good) = o.revision(wanted) else {
-        return refuse(format!("there is no revision {wanted}"));
+    let is_recorded = |r: &Stored| {
+        r.is_in_flight()
+            && r.requested
+            && r.restored_from == Some(wanted)
+            && r.record.hold.as_ref().is_none_or(|hold| hold.plan == plan)
     };
-    if !good.is_good() {
-        return refuse(format!(
-            "revision {wanted} is {}; only a successfully applied revision can be restored",
-            good.phase.as_str()
-        ));
+    if s.latest().is_some_and(is_recorded) {
+        return Err(Action::AcceptRollback.into());
     }
-    if !o.settings.backend.rollback {
-        return refuse("the backend cannot roll back".to_owned());
+    let history: Vec<_> = s.revisions.iter().map(|r| &r.record).collect();
+    let number = target(&history, Some(wanted))
+        .map_err(|refusal| refuse(refusal.to_string()))?
+        .number;
+    let Some(good) = s.revision(number) else {
+        return Ok(());
+    };
+    if good.components.is_empty() && request.with.is_none() && s.operator.settings.backend.rollback
+    {
+        platform(s, graph, wanted)?.map_err(refuse)?;
     }
-    match reachable(o, good) {
-        Reachable::Ask(question) => return Decision::Ask(question),
-        Reachable::No(why) => {
-            return refuse(format!("revision {wanted} cannot be restored: {why}"));
-        }
-        Reachable::NotNow(why) => {
-            return Decision::Settle(Settled::progressing(
-                format!("rollback to revision {wanted}: {why}"),
-                retry::growing(o, PackageReason::Progressing),
-            ));
-        }
-        Reachable::Yes => {}
+    if hooks::is_migrating(s)? {
+        return Ok(());
     }
-    if let Some(latest) = latest.filter(|r| r.is_in_flight()) {
-        return Decision::Act(Action::SetPhase {
-            revision: latest.number,
-            phase: Phase::Failed,
-            message: format!("cancelled: a rollback to revision {wanted} was requested"),
-            permanent: false,
-        });
+    let mut hold = s.request();
+    plan.clone_into(&mut hold.plan);
+    if leader != s.name() && graph.node(leader).is_some_and(|leader| leader.is_held) {
+        leader.clone_into(&mut hold.leader);
     }
-    let leaving = latest.unwrap_or(good);
-    // Without a source nothing says what is wanted; as soon as there is one, it is applied.
-    let nothing = PackageSourceSpec::default();
-    let source = o.source.spec().unwrap_or(&nothing);
-    let wanted_digest =
-        digest(&o.package, source, &inputs.shape, &inputs.settings).unwrap_or_default();
-    Decision::Act(Action::Record(NewRevision {
-        desired_digest: wanted_digest,
-        attempt: 1,
-        ..restoring(o, good, leaving, true)
-    }))
+    let draft = restore::draft(
+        s,
+        graph,
+        good,
+        Some(&hold),
+        &format!("rollback to revision {wanted}: "),
+    )?;
+    let mut draft =
+        draft.map_err(|why| refuse(format!("revision {wanted} cannot be restored: {why}")))?;
+    admission::cancel(
+        s.latest(),
+        &format!("a rollback to revision {wanted} was requested"),
+    )?;
+    let offered = gates::source(s, Basis::Offered).ok();
+    let offered =
+        offered.and_then(|(source, inputs)| digest(&s.package, source, &inputs.shape).ok());
+    draft.revision.desired_digest = offered.unwrap_or_default();
+    (draft.revision.requested, draft.revision.attempt) = (true, 1);
+    Err(restore::record(s, draft))
 }
 
-fn refuse(message: String) -> Decision {
-    Decision::Act(Action::RefuseRollback { message })
+/// Hands the rollback of a meta package to an intent, if members go back with it.
+fn platform(s: &State, graph: &Graph, revision: u64) -> Flow<Result<(), String>> {
+    let plan = match s
+        .answers
+        .platform
+        .as_ref()
+        .ok_or(Question::Platform(revision))?
+    {
+        Ok(plan) if plan.steps.len() > 1 => plan,
+        Ok(_) => return Ok(Ok(())),
+        Err(refusal) => return Ok(Err(refusal.to_string())),
+    };
+    for package in plan.steps.iter().map(|step| &step.package) {
+        if let Some((leader, _)) =
+            neighbours::leader(graph, package).filter(|(leader, _)| *leader != s.name())
+        {
+            return Ok(Err(format!(
+                "member {package} is part of the plan of {leader}; wait for it, or roll {leader} back"
+            )));
+        }
+    }
+    let id = s.package.resource_version().unwrap_or_default();
+    Err(Action::Lead(Intent::rollback(id, plan)).into())
 }

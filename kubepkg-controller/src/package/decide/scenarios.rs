@@ -5,13 +5,14 @@
 use std::time::Duration;
 
 use kube::ResourceExt;
-use kubepkg_api::{PackageReason, PackageSpec, keys};
+use kubepkg_api::v1::PackageSpec;
+use kubepkg_api::{PackageReason, keys};
 use serde_json::json;
 
 use super::super::report::Next;
 use super::super::world::World;
 
-fn installed(version: &str) -> World {
+pub(super) fn installed(version: &str) -> World {
     let mut world = World::new(version);
     let settled = world.settle();
     assert_eq!(
@@ -23,7 +24,7 @@ fn installed(version: &str) -> World {
     world
 }
 
-fn upgrade(world: &mut World, version: &str, safe: bool) {
+pub(super) fn upgrade(world: &mut World, version: &str, safe: bool) {
     world.source(version, &[("a", version), ("b", version)], safe);
 }
 
@@ -346,7 +347,7 @@ fn rolls_back_a_package_whose_source_is_gone() {
     let mut world = installed("1.0.0");
     upgrade(&mut world, "2.0.0", false);
     world.settle();
-    world.source = super::super::observed::Source::Missing;
+    world.source = super::super::settings::Source::Missing;
     world.annotate(keys::ROLLBACK_TO, "1");
     assert_eq!(
         world.settle().report.reason,
@@ -370,22 +371,26 @@ fn refuses_a_rollback_that_cannot_be_done_and_says_so_until_something_changes() 
         ),
     ] {
         world.annotate(keys::ROLLBACK_TO, request);
-        let settled = world.settle();
-        assert_eq!(settled.report.reason, PackageReason::RollbackFailed);
-        assert_eq!(settled.report.message, why);
+        assert_eq!(
+            world.settle().report.reason,
+            PackageReason::ReconciliationSucceeded
+        );
+        assert_eq!(world.refusal().as_deref(), Some(why));
         assert!(
             !world
                 .package()
                 .annotations()
                 .contains_key(keys::ROLLBACK_TO)
         );
-        assert_eq!(world.settle().report.message, why);
+        world.settle();
+        assert_eq!(world.refusal().as_deref(), Some(why));
     }
     upgrade(&mut world, "1.1.0", true);
     assert_eq!(
         world.settle().report.reason,
         PackageReason::ReconciliationSucceeded
     );
+    assert_eq!(world.refusal(), None);
 }
 
 #[test]
@@ -397,8 +402,9 @@ fn refuses_a_rollback_to_what_the_backend_has_forgotten() {
         entries[0].failed = true;
     }
     world.annotate(keys::ROLLBACK_TO, "1");
+    world.settle();
     assert_eq!(
-        world.settle().report.message,
+        world.refusal().unwrap(),
         "revision 1 cannot be restored: release demo/a no longer has revision 1 in its history"
     );
     assert_eq!(world.running(), ["a 2.0.0", "b 2.0.0"]);
@@ -688,7 +694,7 @@ fn does_not_wait_long_after_a_passing_error_in_the_middle_of_a_long_wait() {
     world.pass(None);
     world.advance(Duration::from_mins(4));
     let o = world.observe(world.package.as_ref().unwrap());
-    let wait = super::retry::growing(&o, PackageReason::Progressing);
+    let wait = o.growing(PackageReason::Progressing);
     assert_eq!(wait, Duration::from_secs(15));
 }
 

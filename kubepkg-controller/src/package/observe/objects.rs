@@ -4,12 +4,13 @@ use std::fmt::Debug;
 
 use kube::ResourceExt as _;
 use kube::api::ListParams;
-use kubepkg_api::extended::Package;
-use kubepkg_api::{Guarded, Kind, PackageRevision, PackageSource, keys};
+use kubepkg_api::v1::{Package, PackageRevision, PackageSource};
+use kubepkg_api::{Guarded, Kind, keys};
 use serde::de::DeserializeOwned;
 
 use super::super::cache::{LastPass, Versions, version};
-use super::super::{Context, Error};
+use super::super::context::Context;
+use super::super::error::Error;
 
 /// An object, or why it is malformed; `None` if it does not exist.
 type Found<K> = Option<Result<K, String>>;
@@ -52,11 +53,18 @@ pub(super) async fn read(ctx: &Context, name: &str) -> Result<Option<Objects>, E
         LastPass::None => is_new(&package).then(Versions::default),
         LastPass::Failed => None,
     };
-    let cached =
-        expected.and_then(|expected| ctx.cache.lock().revisions.revisions_of(name, &expected));
+    // Only current revisions show whether a deletion has orphaned them.
+    let is_deleted = package.metadata.deletion_timestamp.is_some();
+    let cached = expected
+        .filter(|_| !is_deleted)
+        .and_then(|expected| ctx.cache.lock().revisions.revisions_of(name, &expected));
     let revisions = match cached {
         Some(revisions) => revisions,
-        None => revisions(ctx, name).await?,
+        None => match revisions(ctx, name).await {
+            // Their CRD may be deleted before that of the Package.
+            Err(error) if is_deleted && error.has_code(404) => Vec::new(),
+            listed => listed?,
+        },
     };
     Ok(Some(Objects {
         package,

@@ -6,24 +6,15 @@ use kubepkg_api::conflict::Party;
 use kubepkg_api::{PackageReason, PackageSourceSpec};
 
 use super::super::report::{Next, Settled};
-use super::graph::{Graph, Link};
+use super::graph::Graph;
 use super::node::Presence;
 
 /// Why `wanted` cannot be installed as the package `name`.
-pub(super) fn check(graph: &Graph, name: &str, wanted: &PackageSourceSpec) -> Option<Settled> {
+pub(crate) fn check(graph: &Graph, name: &str, wanted: &PackageSourceSpec) -> Option<Settled> {
     let party = Party::of(name, wanted);
-    let excluded = wanted
-        .conflicts
-        .iter()
-        .flat_map(|entry| graph.linked(Link::Provides, entry));
-    let provided = wanted.provides.iter().map(String::as_str).chain([name]);
-    let excluding = provided.flat_map(|entry| graph.linked(Link::Conflicts, entry));
     let mut found = BTreeMap::new();
     let mut next = Next::Operator;
-    for other in excluded
-        .chain(excluding)
-        .filter(|other| !other.deployed.is_empty())
-    {
+    for other in graph.rivals(name, wanted) {
         let versions = other
             .installed()
             .map(|declared| Party::of(other.name(), declared));

@@ -1,10 +1,11 @@
 //! Graphs for tests.
 
-use kubepkg_api::{PackageSource, Phase};
+use kubepkg_api::Phase;
+use kubepkg_api::v1::PackageSource;
+use kubepkg_plan::Record;
 use serde_json::{Value, from_value, json};
 
 use super::graph::Graph;
-use super::node::{Deployed, declared};
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum State {
@@ -34,15 +35,11 @@ pub(super) fn source(fields: &Value) -> PackageSource {
     from_value(json!({ "spec": spec })).unwrap()
 }
 
-pub(super) fn revision(phase: Phase, fields: &Value) -> Deployed {
-    let declared = Some(declared(&source(fields).spec, None));
-    Deployed {
-        number: 1,
-        phase,
-        version: "1.0.0".into(),
-        variant: "default".into(),
-        declared,
-    }
+pub(super) fn revision(phase: Phase, fields: &Value) -> Record {
+    let annotations = json!({ "kubepkg.dev/relations": json!(source(fields).spec).to_string() });
+    let spec = json!({ "package": "", "revision": 1, "version": "1.0.0", "variant": "default" });
+    let object = json!({ "metadata": { "annotations": annotations }, "spec": spec, "status": { "phase": phase } });
+    Record::read(&from_value(object).unwrap())
 }
 
 /// Adds a package; `fields` may also have those of the Package.

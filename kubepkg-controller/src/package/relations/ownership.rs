@@ -10,7 +10,7 @@ use super::graph::{Graph, Link};
 use super::node::{Declared, Node, Presence};
 
 /// Why the package `name` cannot take `crd`, which is annotated for `owner`.
-pub(super) fn check(graph: &Graph, name: &str, crd: &str, owner: Option<&str>) -> Option<Settled> {
+pub(crate) fn check(graph: &Graph, name: &str, crd: &str, owner: Option<&str>) -> Option<Settled> {
     let blocked = |owner: &str, next, advice: &str| {
         let message = format!("CRD {crd} is owned by package {owner}{advice}");
         let mut settled = Settled::stalled(PackageReason::CRDOwnershipConflict, message);

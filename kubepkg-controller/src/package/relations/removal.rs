@@ -11,8 +11,10 @@ use super::node::{Node, Presence};
 const GRACE: Duration = Duration::from_secs(5);
 
 /// What the package `name`, deleted `elapsed` ago, waits for before it is uninstalled.
-pub(super) fn wait(graph: &Graph, name: &str, elapsed: Duration) -> Option<Settled> {
-    let node = graph.node(name).filter(|node| !node.deployed.is_empty())?;
+pub(crate) fn wait(graph: &Graph, name: &str, elapsed: Duration) -> Option<Settled> {
+    let node = graph
+        .node(name)
+        .filter(|node| !node.deployed.is_empty() || node.reported.is_some())?;
     let (deleted, staying): (Vec<_>, Vec<_>) =
         users(graph, node).partition(|user| user.presence == Presence::Deleting);
     if let Some(user) = deleted
@@ -46,7 +48,15 @@ fn users<'a>(graph: &'a Graph, node: &'a Node) -> impl Iterator<Item = &'a Node>
             .iter()
             .flat_map(|revision| user.requirements_of(revision));
         let mut required = requirements.flat_map(|requirement| graph.candidates(requirement));
-        user.name() != node.name() && required.any(|candidate| candidate.name() == node.name())
+        // After a deletion in the foreground and a restart, only the status remembers.
+        let mut reported = user
+            .reported
+            .iter()
+            .flatten()
+            .filter(|_| user.deployed.is_empty());
+        user.name() != node.name()
+            && (required.any(|candidate| candidate.name() == node.name())
+                || reported.any(|name| name == node.name()))
     })
 }
 

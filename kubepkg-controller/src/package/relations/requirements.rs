@@ -10,33 +10,44 @@ use kubepkg_api::{DependencyStatus, PackageReason, Requirement, UNVERSIONED};
 
 use super::super::report::{Next, Report, Settled};
 use super::graph::Graph;
-use super::node::{Deployed, Node, Presence};
+use super::node::{Declared, Node, Presence};
 
 /// How often discovery is repeated for a missing API. CRDs are watched; this is for aggregated APIs.
 const API_POLL: Duration = Duration::from_secs(15);
 
 /// What a required package must be.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Level {
+pub(crate) enum Level {
     Ready,
     Installed,
 }
 
 /// A requirement that no package meets. Discovery can still meet one on an API.
-pub(super) struct Unmet {
+pub(crate) struct Unmet {
     /// `<group>/<version>` of an `api:` capability.
-    pub(super) api: Option<String>,
+    pub(crate) api: Option<String>,
     message: String,
     is_cycle: bool,
+    /// A package that could meet it is on its way to being ready.
+    pub(crate) is_coming: bool,
 }
 
-/// The unmet requirements of `revision` of the package `name`.
-pub(super) fn unmet(graph: &Graph, name: &str, revision: &Deployed, level: Level) -> Vec<Unmet> {
+/// The unmet requirements of a variant of the package `name`; without `declared`, as its PackageSource has them.
+pub(crate) fn unmet(
+    graph: &Graph,
+    name: &str,
+    declared: Option<&Declared>,
+    variant: &str,
+    level: Level,
+) -> Vec<Unmet> {
     let Some(node) = graph.node(name) else {
         return Vec::new();
     };
     let unmet = node
-        .requirements_of(revision)
+        .requirements_in(
+            declared.or(node.offer.as_ref().map(|offer| &offer.declared)),
+            variant,
+        )
         .into_iter()
         .filter_map(|requirement| {
             let mut why = check(graph, node, requirement, level).err()?;
@@ -69,13 +80,15 @@ pub(super) fn unmet(graph: &Graph, name: &str, revision: &Deployed, level: Level
                     .map(str::to_owned),
                 message: format!("{requirement}: {why}"),
                 is_cycle: cycle.is_some(),
+                is_coming: cycle.is_none()
+                    && graph.candidates(requirement).iter().any(|c| c.is_coming()),
             })
         });
     unmet.collect()
 }
 
 /// The report on unmet requirements, if there are any.
-pub(super) fn report(unmet: &[Unmet]) -> Option<Settled> {
+pub(crate) fn report(unmet: &[Unmet]) -> Option<Settled> {
     let messages: Vec<&str> = unmet.iter().map(|u| u.message.as_str()).collect();
     (!unmet.is_empty()).then(|| Settled {
         report: Report {
@@ -93,7 +106,7 @@ pub(super) fn report(unmet: &[Unmet]) -> Option<Settled> {
 }
 
 /// The required packages and whether each is ready. Absent optional ones are left out.
-pub(super) fn dependencies(graph: &Graph, name: &str) -> BTreeMap<String, DependencyStatus> {
+pub(crate) fn dependencies(graph: &Graph, name: &str) -> BTreeMap<String, DependencyStatus> {
     let mut all = BTreeMap::new();
     for requirement in graph.node(name).map(Node::requirements).unwrap_or_default() {
         let required = graph.node(&requirement.package);
@@ -222,7 +235,13 @@ mod tests {
     use super::*;
 
     fn message(graph: &Graph, name: &str, fields: &Value, level: Level) -> String {
-        let unmet = unmet(graph, name, &revision(Phase::Applying, fields), level);
+        let unmet = unmet(
+            graph,
+            name,
+            revision(Phase::Applying, fields).source.as_ref(),
+            "default",
+            level,
+        );
         report(&unmet)
             .map(|settled| settled.report.message)
             .unwrap_or_default()

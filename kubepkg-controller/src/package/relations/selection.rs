@@ -9,7 +9,7 @@ use super::super::selections::{Selection, Selections};
 use super::graph::Graph;
 
 /// The report while selection is under way. Its result wakes the package.
-pub(super) fn selecting() -> Settled {
+pub(crate) fn selecting() -> Settled {
     Settled::progressing(
         "selecting a version from the repositories".to_owned(),
         Duration::from_secs(5),
@@ -17,25 +17,28 @@ pub(super) fn selecting() -> Settled {
 }
 
 /// Corrects a report on a missing or unsuitable source that is not hand-written.
-pub(super) fn explain(mut settled: Settled, selection: Option<&Selection>) -> Settled {
+pub(crate) fn explain(mut settled: Settled, selection: &Selection) -> Settled {
     use PackageReason::{
         InvalidConfiguration, PackageSourceNotFound, VariantNotFound, VersionMismatch,
     };
     let report = &mut settled.report;
     match (report.reason, selection) {
-        (PackageSourceNotFound | VersionMismatch, None | Some(Selection::Selected))
-        | (VariantNotFound | InvalidConfiguration, None) => return selecting(),
-        (PackageSourceNotFound | VersionMismatch, Some(Selection::Loading)) => {
+        (
+            PackageSourceNotFound | VersionMismatch,
+            Selection::Pending | Selection::Selected(..) | Selection::Held(_),
+        )
+        | (VariantNotFound | InvalidConfiguration, Selection::Pending) => return selecting(),
+        (PackageSourceNotFound | VersionMismatch, Selection::Loading) => {
             report.reason = PackageReason::VersionNotAvailable;
             report.message = "waiting for the repository indexes to load".into();
             report.next = Next::Operator;
         }
-        (PackageSourceNotFound, Some(Selection::Unavailable(why))) => {
+        (PackageSourceNotFound, Selection::Unavailable(why)) => {
             report.reason = PackageReason::VersionNotAvailable;
             report.message.clone_from(why);
             report.next = Next::Operator;
         }
-        (VersionMismatch, Some(Selection::Unavailable(why))) => {
+        (VersionMismatch, Selection::Unavailable(why)) => {
             report.message = format!("{} ({why})", report.message);
         }
         _ => {}
@@ -43,16 +46,16 @@ pub(super) fn explain(mut settled: Settled, selection: Option<&Selection>) -> Se
     settled
 }
 
-/// Whether some Package is about to get a source, which may shape others or take over their CRDs.
-pub(super) fn is_under_way(graph: &Graph, selections: &Selections) -> bool {
-    graph
-        .nodes()
-        .filter(|node| node.is_selected())
-        .any(|node| match selections.get(&node.meta) {
-            None => true,
-            Some(Selection::Selected | Selection::Loading) => node.accepted().is_none(),
-            Some(Selection::NoRepositories | Selection::Unavailable(_)) => false,
-        })
+/// Whether some Package is about to get a source, which may shape others, take over their objects or have to move first.
+/// Without `is_patient`, only a move that is already decided counts.
+pub(crate) fn is_under_way(graph: &Graph, selections: &Selections, is_patient: bool) -> bool {
+    let mut selected = graph.nodes().filter(|node| node.is_selected());
+    selected.any(|node| match (selections.get(&node.meta), &node.offer) {
+        (Selection::Selected(digest, _), Some(offer)) => digest != offer.digest,
+        (Selection::Pending | Selection::Selected(..), _) => is_patient,
+        (Selection::Loading, _) => is_patient && node.accepted().is_none(),
+        (Selection::Held(_) | Selection::NoRepositories | Selection::Unavailable(_), _) => false,
+    })
 }
 
 #[cfg(test)]
@@ -86,9 +89,12 @@ mod tests {
             ),
         ] {
             assert_eq!(
-                explain(Settled::stalled(found, String::new()), selection.as_ref())
-                    .report
-                    .reason,
+                explain(
+                    Settled::stalled(found, String::new()),
+                    &selection.unwrap_or(Selection::Pending)
+                )
+                .report
+                .reason,
                 reported
             );
         }

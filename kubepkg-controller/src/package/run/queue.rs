@@ -12,6 +12,8 @@ use tokio::time::Instant;
 pub(super) enum Job {
     /// Reconcile a Package.
     Package(String),
+    /// Carry out the intent that a Package leads.
+    Intent(String),
     /// Write the status of a PackageSource.
     Source(String),
 }

@@ -2,15 +2,17 @@
 
 use jiff::Timestamp;
 use kube::api::{Patch, PatchParams};
+use kubepkg_api::v1::{Package, PackageSource, PackageSpec};
 use kubepkg_api::{
-    ApiGroup, Kind as _, Package, PackageSource, PackageSourceReason, PackageSourceSpec,
-    PackageSpec, SourceKind, condition, keys,
+    ApiGroup, Kind as _, PackageSourceReason, PackageSourceSpec, SourceKind, condition, keys,
 };
 use serde_json::{Value, json};
 
-use super::super::desired::desired;
-use super::super::status::{shorten, whole_seconds};
-use super::super::{Context, Error, MANAGER};
+use crate::package::context::Context;
+use crate::package::desired::desired_state;
+use crate::package::error::Error;
+use crate::package::report::{shorten, whole_seconds};
+use crate::package::settings::MANAGER;
 
 /// The patch that brings the status up to date, unless it is.
 pub(super) fn patch(source: &PackageSource, now: Timestamp) -> Option<Value> {
@@ -46,7 +48,7 @@ fn validate(spec: &PackageSourceSpec) -> Result<String, String> {
     }
     let package = Package::new(&ApiGroup::default(), "", PackageSpec::default());
     for variant in &spec.variants {
-        desired(&package, spec, variant)
+        desired_state(&package, spec, variant)
             .map_err(|error| format!("variant {}: {error}", variant.name))?;
     }
     let names: Vec<&str> = spec

@@ -12,13 +12,13 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 use kube::api::PartialObjectMeta;
 use kube::runtime::{WatchStreamExt as _, watcher};
 use kube::{Api, Resource, ResourceExt as _};
-use kubepkg_api::extended::Package;
-use kubepkg_api::{Guarded, PackageRevision, PackageSource, chain, keys};
+use kubepkg_api::v1::{Package, PackageRevision, PackageSource};
+use kubepkg_api::{Guarded, chain, keys};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::super::Context;
 use super::super::cache::Store;
+use super::super::context::Context;
 use super::queue::{Job, Queue};
 use super::source_status;
 
@@ -136,15 +136,17 @@ impl<'a> Watches<'a> {
                             .all(|f| f != keys::CLEANUP_FINALIZER)
                     });
                 // A malformed Package keeps its place in the graph; its pass reports it.
-                if let Ok(package) = object
-                    .map(|object| object.0.map(|package| package.into_parts().0).map_err(drop))
-                    .transpose()
-                {
+                if let Ok(package) = object.map(|object| object.0.map_err(drop)).transpose() {
                     relations.with(|graph| {
                         graph.update(&name, |node| node.set_package(package.as_ref()));
                     });
                 }
                 if is_edit {
+                    if relations
+                        .with(|graph| graph.node(&name).is_some_and(|node| node.led.is_some()))
+                    {
+                        queue.add(Job::Intent(name.clone()));
+                    }
                     queue.add(Job::Package(name));
                 }
             }

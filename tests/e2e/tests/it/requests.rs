@@ -67,7 +67,7 @@ async fn requests(
 /// A watch that lags costs extra reads, so the test takes the best of a few rounds.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_requests_of_an_install_an_upgrade_and_a_removal_are_pinned() -> Result<(), Error> {
-    const PINNED: [usize; 3] = [18, 19, 17];
+    const PINNED: [usize; 3] = [18, 19, 19];
     // Other tests would change discovery and share the audit log.
     let plane = Box::leak(Box::new(
         kubepkg_sandbox::ControlPlane::start(kubepkg_sandbox::Options::default()).await?,

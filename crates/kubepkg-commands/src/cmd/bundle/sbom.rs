@@ -77,18 +77,22 @@ async fn installed(context: &mut Context) -> Result<Vec<Member>, CliError> {
     let (view, warnings) = context.cluster().await?.inventory().await?;
     context.warn(warnings);
     let mut members = Vec::new();
-    for (name, package) in view.packages() {
+    for (name, package) in &view.packages {
         let applied = package
             .status
             .as_ref()
             .filter(|status| !status.version.is_empty());
-        let Some((status, source)) = applied.zip(view.sources().get(name)) else {
+        let Some((status, source)) = applied.zip(view.sources.get(name)) else {
             context.out.warning(&format!(
                 "skipping package {name}: it is not installed or has no PackageSource"
             ));
             continue;
         };
-        let described = source.spec.version_or_unversioned();
+        let running = view
+            .running(name)
+            .and_then(|running| running.whole_source());
+        let spec = running.map_or(&source.spec, |spec| spec);
+        let described = spec.version_or_unversioned();
         if status.version != described {
             context.out.warning(&format!("package {name} runs {}, but the SBOM describes its PackageSource, which is at {described}", status.version));
         }
@@ -96,8 +100,7 @@ async fn installed(context: &mut Context) -> Result<Vec<Member>, CliError> {
             .labels()
             .get(keys::REPOSITORY_LABEL)
             .map_or("", String::as_str);
-        members
-            .push(Member::new(name, repository, source.spec.clone()).with_variant(&status.variant));
+        members.push(Member::new(name, repository, spec.clone()).with_variant(&status.variant));
     }
     Ok(members)
 }

@@ -3,7 +3,9 @@
 use clap::Args;
 use kubepkg_api::v1::Package;
 use kubepkg_client::plan::Plan;
-use kubepkg_client::{Goals, Installer, PackageDiff, Previewer, Proposal, SourceFile};
+use kubepkg_client::{
+    Goals, Installer, PackageDiff, Previewer, Proposal, Repositories, SourceFile,
+};
 use serde_json::json;
 
 use crate::args::{Format, WriteOptions};
@@ -22,6 +24,9 @@ pub(super) struct ChangeArgs {
     /// Skip the confirmation prompt
     #[arg(short, long)]
     yes: bool,
+    /// If a package fails, have the operator take back all that the plan changed
+    #[arg(long)]
+    atomic: bool,
     #[command(flatten)]
     write: WriteOptions,
     #[command(flatten)]
@@ -74,6 +79,12 @@ impl ChangeArgs {
         context: &mut Context,
     ) -> Result<Exit, CliError> {
         let changes = installer.changes_anything(proposal);
+        if self.atomic {
+            context.out.message(&match installer.point_of_no_return(proposal)? {
+                Some(package) => format!("point of no return: {package} is not rollback-safe; a failure is undone only until it starts"),
+                None => "atomic: if a package fails, the whole plan is undone".to_owned(),
+            });
+        }
         if !changes {
             context.out.message("nothing to do");
         }
@@ -85,7 +96,11 @@ impl ChangeArgs {
         if changes && !self.yes && !context.out.confirm("Apply?")? {
             return Err(CliError::Aborted);
         }
-        let goals = installer.apply(proposal).await?;
+        let goals = if self.atomic {
+            Box::pin(installer.apply_atomic(proposal)).await?
+        } else {
+            Box::pin(installer.apply(proposal)).await?
+        };
         if changes {
             let count = count(proposal.packages().len(), "package");
             context.out.message(&format!(
@@ -145,6 +160,7 @@ impl ReviewArgs {
             context,
         )?;
         let diffs = diffs.unwrap_or_default();
+        check_feasible(&diffs)?;
         match diffs.iter().find(|diff| diff.error.is_some()) {
             Some(diff) => Err(CliError::other(format!(
                 "the diff is incomplete: {} cannot be compared; nothing was written",
@@ -153,6 +169,29 @@ impl ReviewArgs {
             None => Ok(diffs.iter().any(|diff| !diff.objects.is_empty())),
         }
     }
+}
+
+/// Refuses a change that the server's dry run has rejected.
+pub(super) fn check_feasible(diffs: &[PackageDiff]) -> Result<(), CliError> {
+    let mut objects = diffs.iter().flat_map(|diff| {
+        diff.objects
+            .iter()
+            .map(move |object| (&diff.package, object))
+    });
+    objects
+        .find(|(_, object)| object.fails)
+        .map_or(Ok(()), |(package, object)| {
+            let why = object.warning.as_deref().unwrap_or_default();
+            Err(CliError::other(format!(
+                "{} {} of {package} {why}; nothing was written",
+                object.kind, object.name
+            )))
+        })
+}
+
+/// An installer for previews of installed packages, which need no repository.
+pub(super) async fn offline(cluster: &kubepkg_client::Cluster) -> Result<Installer, CliError> {
+    Ok(Installer::new(cluster, Repositories::default()).await?)
 }
 
 /// Prints a plan, the PackageSources that come from files, and the diff.

@@ -1,15 +1,18 @@
 //! `history`: the revisions of a package, oldest first.
 
+use std::collections::BTreeMap;
+
 use clap::Args;
 use kube::ResourceExt as _;
 use kubepkg_api::PackageName;
 use kubepkg_api::v1::PackageRevision;
+use kubepkg_client::{MemberState, Record};
 
 use crate::args::Format;
 use crate::context::Context;
 use crate::error::CliError;
 use crate::exit::Exit;
-use crate::show::{list_value, object_name};
+use crate::show::{list_value, object_name, release};
 use crate::table::{Table, one_line};
 
 /// Arguments of `history`.
@@ -57,8 +60,14 @@ fn table(revisions: &[PackageRevision], wide: bool) -> Table {
         &["REVISION", "VERSION", "PHASE", "CREATED", "NOTE"]
     };
     let mut table = Table::new(header).with_remarks();
+    let mut before = BTreeMap::new();
     for revision in revisions {
         let spec = &revision.spec;
+        let members = Record::read(revision)
+            .provenance
+            .map(|p| p.members.clone())
+            .unwrap_or_default();
+        let moved = moved_members(&std::mem::replace(&mut before, members.clone()), &members);
         let created = revision
             .metadata
             .creation_timestamp
@@ -76,11 +85,34 @@ fn table(revisions: &[PackageRevision], wide: bool) -> Table {
         cells.extend([
             revision.phase().as_str().into(),
             created.into(),
-            note(revision).into(),
+            if moved.is_empty() {
+                note(revision)
+            } else {
+                format!("{}; {moved}", note(revision))
+            }
+            .into(),
         ]);
         table.row(cells);
     }
     table
+}
+
+/// The members of a meta package that differ from those of its previous revision.
+fn moved_members(
+    before: &BTreeMap<String, MemberState>,
+    after: &BTreeMap<String, MemberState>,
+) -> String {
+    let label = |member: &MemberState| release(&member.version, member.build);
+    let moved = after
+        .iter()
+        .filter_map(|(name, new)| match before.get(name) {
+            None => Some(format!("{name} {}", label(new))),
+            Some(old) if label(old) != label(new) => {
+                Some(format!("{name} {} -> {}", label(old), label(new)))
+            }
+            Some(old) => (old.state != new.state).then(|| format!("{name} reconfigured")),
+        });
+    moved.collect::<Vec<_>>().join(", ")
 }
 
 fn note(revision: &PackageRevision) -> String {

@@ -31,12 +31,15 @@ struct Selection {
     /// Merge a values file into a component's values. Write PACKAGE/COMPONENT if the name is ambiguous (repeatable)
     #[arg(long, value_name = "COMPONENT=FILE", value_parser = component_file)]
     values: Vec<(String, PathBuf)>,
-    /// Set a value, in Helm's syntax; overrides --values (repeatable)
+    /// Set a value, in Helm's syntax; overrides --values. An installed package keeps its version unless one is named (repeatable)
     #[arg(long, value_name = "COMPONENT.KEY=VALUE")]
     set: Vec<String>,
     /// Like --set, but the value is always a string (repeatable)
     #[arg(long, value_name = "COMPONENT.KEY=VALUE")]
     set_string: Vec<String>,
+    /// Drop the variant and values that former requirers passed to the requested packages
+    #[arg(long, conflicts_with = "locked")]
+    reset_shape: bool,
     #[command(flatten)]
     review: ReviewArgs,
 }
@@ -73,6 +76,7 @@ struct Input<'a> {
     variant: Option<&'a str>,
     values: Overrides,
     lock: Option<Lock>,
+    reset_shape: bool,
 }
 
 impl Selection {
@@ -102,6 +106,7 @@ impl Selection {
                 variant: self.variant.as_deref(),
                 values,
                 lock,
+                reset_shape: self.reset_shape,
             },
             files,
         ))
@@ -110,7 +115,10 @@ impl Selection {
 
 impl Input<'_> {
     fn plan(&self, planner: Planner<'_>) -> Result<Proposal, CliError> {
-        let planner = planner.variant(self.variant).values(&self.values);
+        let planner = planner
+            .variant(self.variant)
+            .values(&self.values)
+            .reset_shape(self.reset_shape);
         let proposal = match &self.lock {
             Some(lock) => planner.locked(lock)?,
             None => planner.plan(&self.requests)?,
@@ -174,8 +182,7 @@ pub(super) async fn plan(
             .await?;
         let mut view = Inventory::default();
         for file in &files {
-            view.sources_mut()
-                .insert(file.name.to_string(), file.parse()?);
+            view.sources.insert(file.name.to_string(), file.parse()?);
         }
         let names: Vec<_> = files.iter().map(|file| file.name.as_str()).collect();
         let proposal = input.plan(Planner::of(&view).catalog(&catalog))?;

@@ -58,8 +58,12 @@ fn table<'a>(packages: impl Iterator<Item = (&'a String, &'a Package)>, wide: bo
         let reason = condition
             .map(|condition| condition.reason.as_str())
             .unwrap_or_default();
+        let unhealthy = condition::find(&status.conditions, keys::HEALTHY)
+            .filter(|health| state == "True" && health.status == "False");
         let reason = if package.metadata.deletion_timestamp.is_some() {
             "BeingRemoved"
+        } else if unhealthy.is_some() {
+            "Unhealthy"
         } else if state == "True" && package.spec.suspend {
             keys::SUSPENDED
         } else if state == "True" && condition::is_true(&status.conditions, keys::DRIFTED) {
@@ -80,7 +84,8 @@ fn table<'a>(packages: impl Iterator<Item = (&'a String, &'a Package)>, wide: bo
                 .into_iter()
                 .find(|variant| !variant.is_empty())
                 .unwrap_or_default();
-            let message = condition
+            let message = unhealthy
+                .or(condition)
                 .map(|condition| condition.message.as_str())
                 .unwrap_or_default();
             cells.extend([

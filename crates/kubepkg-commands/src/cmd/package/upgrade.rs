@@ -28,7 +28,7 @@ pub(crate) struct Arguments {
     /// Installed packages; a constraint replaces the current one
     #[arg(value_name = "PACKAGE[@CONSTRAINT]", required_unless_present = "all")]
     packages: Vec<Request>,
-    /// Upgrade every outdated package
+    /// Upgrade every outdated package that is not suspended, rolled back or locked
     #[arg(long, conflicts_with = "packages")]
     all: bool,
     #[command(flatten)]
@@ -52,7 +52,10 @@ pub(super) async fn outdated(
         context,
     )
     .await?;
-    let outdated = installer.planner().outdated();
+    let (outdated, complete) = (
+        installer.planner().outdated(),
+        installer.planner().check_repositories(),
+    );
     if context.format.is_data() {
         context.write(&json!({ "packages": outdated }))?;
     } else if !context.format.is_table() {
@@ -62,6 +65,7 @@ pub(super) async fn outdated(
                 .result(&object_name::<Package>(&context.group, &one.package))?;
         }
     } else if outdated.is_empty() {
+        complete.clone()?;
         context.out.message("no newer versions were found");
     } else {
         let mut table =
@@ -80,6 +84,7 @@ pub(super) async fn outdated(
         }
         context.out.result(&table.render())?;
     }
+    complete?;
     Ok(Exit::Done)
 }
 

@@ -1,121 +1,68 @@
 //! CRD upgrade safety: checks the CRDs that a revision would write against the objects in the cluster.
 
-use std::collections::BTreeMap;
-
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::api::{ApiResource, DynamicObject, GroupVersionKind, ListParams};
 use kube::{Api, ResourceExt};
 use kubepkg_api::{chain, keys};
-use kubepkg_backend::{BackendError, UpgradeCrds};
+use kubepkg_backend::Rollout;
+use kubepkg_backend::v2::CrdRequest;
 use serde_json::Value;
 
-use super::super::desired::is_requested;
-use super::super::revision::{NewRevision, RecordedComponent};
-use super::super::state::ClusterState;
-use super::super::{Context, Error};
-use super::crds::Crd;
 use super::schema::{breakage, may_break};
+use crate::package::context::Context;
+use crate::package::error::Error;
+use crate::package::state::CrdChanges;
+use crate::package::step::CrdQuestion;
 
 /// Objects per list request; one page is in memory at a time.
 const PAGE: u32 = 500;
 
-/// Why a revision must not start.
-pub(super) enum Risk {
-    /// It would lose data, or the operator may not look.
-    Unsafe(String),
-    /// The check failed and is worth repeating.
-    Unknown(String),
-}
-
-/// Checks the revision `new`. `taken` are the existing CRDs that it lists.
-pub(super) async fn check(
+/// What the operations of a revision would do to CRDs, or why that cannot be told now.
+pub(in crate::package) async fn changes(
     ctx: &Context,
-    state: &ClusterState,
-    new: &NewRevision,
-    taken: &BTreeMap<String, Crd>,
-) -> Result<(), Risk> {
-    let package = &state.observed.package;
-    let key = keys::ALLOW_UNSAFE_CRD_UPGRADE;
-    if package
-        .annotations()
-        .get(key)
-        .is_some_and(|allowed| allowed == "true" || *allowed == new.version)
-    {
-        return Ok(());
+    package: &str,
+    question: &CrdQuestion,
+) -> Result<CrdChanges, String> {
+    let (mut found, mut answers) = (CrdChanges::default(), Vec::new());
+    for component in &question.applies {
+        let rollout = Rollout::standalone(&component.target);
+        answers.push((
+            component.target.component.as_str(),
+            ctx.backend
+                .crds(CrdRequest::apply(&rollout, component))
+                .await,
+        ));
     }
-    let version = if new.version.is_empty() {
-        "true"
-    } else {
-        &new.version
-    };
-    let advised = |why: String| {
-        format!("{why}; to skip this check, annotate the Package with {key}={version}")
-    };
-    let crds = match written(ctx, state, new, !taken.is_empty()).await {
-        Err(error) if error.is_transient() => return Err(Risk::Unknown(chain(&error))),
-        // Applying the revision fails with the same error, and reports it.
-        crds => crds.unwrap_or_default(),
-    };
-    for crd in crds {
-        match check_crd(ctx, &package.name_any(), &crd, taken).await {
-            Ok(None) => {}
-            Ok(Some(why)) => return Err(Risk::Unsafe(advised(why))),
-            Err(error) if error.is_refusal() => return Err(Risk::Unsafe(advised(chain(&error)))),
-            Err(error) => return Err(Risk::Unknown(advised(chain(&error)))),
+    for (placement, revision) in &question.restores {
+        answers.push((
+            "",
+            ctx.backend
+                .crds(CrdRequest::rollback(placement, *revision))
+                .await,
+        ));
+    }
+    for (component, crds) in answers {
+        let crds = match crds {
+            Err(error) if error.is_transient() => return Err(chain(&error)),
+            // The operation itself fails with the same error, and reports it.
+            crds => crds.unwrap_or_default(),
+        };
+        found.outdated.extend(
+            crds.outdated
+                .into_iter()
+                .map(|crd| (component.to_owned(), crd)),
+        );
+        for crd in crds.written.iter().filter(|_| question.checks_objects) {
+            let risk = match check_crd(ctx, package, crd, &question.taken).await {
+                Err(error) if error.is_refusal() => Some(chain(&error)),
+                risk => risk.map_err(|error| chain(&error))?,
+            };
+            found
+                .risks
+                .extend(risk.map(|why| (text(&crd["metadata"]["name"]).to_owned(), why)));
         }
     }
-    Ok(())
-}
-
-/// The CRDs of the components that `new` changes.
-async fn written(
-    ctx: &Context,
-    state: &ClusterState,
-    new: &NewRevision,
-    takes_crds: bool,
-) -> Result<Vec<Value>, BackendError> {
-    let o = &state.observed;
-    let running = o
-        .latest()
-        .filter(|r| r.is_good())
-        .map_or(&[][..], |r| &r.components);
-    let changes =
-        |component: &RecordedComponent| !running.iter().any(|c| c.is_same_state(component));
-    let mut crds = Vec::new();
-    if let Some(restored) = new.restored_from.and_then(|from| o.revision(from)) {
-        for component in &restored.components {
-            if let Some(revision) = component.backend_revision.filter(|_| changes(component)) {
-                crds.extend(
-                    ctx.backend
-                        .crds(kubepkg_backend::v2::CrdRequest::rollback(
-                            &component.placement,
-                            revision,
-                        ))
-                        .await?
-                        .written,
-                );
-            }
-        }
-        return Ok(crds);
-    }
-    // A plain first install cannot overwrite a CRD, so it is not rendered twice.
-    let may_overwrite = takes_crds || o.latest().is_some() || is_requested(&o.package, keys::ADOPT);
-    for (component, recorded) in state.components(new).iter().zip(&new.components) {
-        if changes(recorded)
-            && (may_overwrite || component.upgrade_crds == UpgradeCrds::CreateReplace)
-        {
-            crds.extend(
-                ctx.backend
-                    .crds(kubepkg_backend::v2::CrdRequest::apply(
-                        &kubepkg_backend::Rollout::standalone(&component.target),
-                        component,
-                    ))
-                    .await?
-                    .written,
-            );
-        }
-    }
-    Ok(crds)
+    Ok(found)
 }
 
 /// What replacing the live CRD with `new` would break.
@@ -123,7 +70,7 @@ async fn check_crd(
     ctx: &Context,
     package: &str,
     new: &Value,
-    taken: &BTreeMap<String, Crd>,
+    taken: &[String],
 ) -> Result<Option<String>, Error> {
     let Some(name) = new["metadata"]["name"]
         .as_str()
@@ -141,7 +88,7 @@ async fn check_crd(
         .map_err(|error| Error::api("reading", "CRD", name, error))?;
     // The backend does not write a CRD that stays with another package.
     let Some(live) = live.filter(|live| {
-        taken.contains_key(name)
+        taken.iter().any(|taken| taken == name)
             || live
                 .annotations()
                 .get(keys::OWNED_BY)

@@ -6,7 +6,7 @@ use kubepkg_resolve::{UNVERSIONED, Version};
 
 /// A constraint that holds when all of these do. `||` binds more weakly than the comma, so it is multiplied out;
 /// `None` if the result has too many alternatives.
-pub(crate) fn all_of<'a>(constraints: impl IntoIterator<Item = &'a str>) -> Option<String> {
+pub fn all_of<'a>(constraints: impl IntoIterator<Item = &'a str>) -> Option<String> {
     let constraints: std::collections::BTreeSet<&str> = constraints
         .into_iter()
         .map(str::trim)
@@ -36,7 +36,7 @@ pub(crate) fn all_of<'a>(constraints: impl IntoIterator<Item = &'a str>) -> Opti
 }
 
 /// The constraint that only this version satisfies; empty for a missing or invalid version.
-pub(crate) fn exactly(version: &str) -> String {
+pub fn exactly(version: &str) -> String {
     Version::parse(version)
         .ok()
         .filter(|_| version != UNVERSIONED)
@@ -45,7 +45,7 @@ pub(crate) fn exactly(version: &str) -> String {
 }
 
 /// Which of two versions is newer. Versions that cannot be read stand before all others, by their text.
-pub(crate) fn compare(a: &str, b: &str) -> Ordering {
+pub fn compare(a: &str, b: &str) -> Ordering {
     match (Version::parse(a), Version::parse(b)) {
         (Ok(version), Ok(other)) => version.cmp(&other),
         (Ok(_), Err(_)) => Ordering::Greater,
@@ -56,7 +56,7 @@ pub(crate) fn compare(a: &str, b: &str) -> Ordering {
 
 /// The constraint that follows the patch releases of a version, `~<major>.<minor>`; everything for a version
 /// that cannot be read. A pre-release is named in full, because a constraint without one admits none.
-pub(crate) fn patch_releases(version: &str) -> String {
+pub fn patch_releases(version: &str) -> String {
     match Version::parse(version) {
         Ok(_) if version == UNVERSIONED => String::new(),
         Ok(version) if version.is_prerelease() => format!(

@@ -106,16 +106,6 @@ impl Out {
         self.is_process && io::IsTerminal::is_terminal(&io::stdin())
     }
 
-    /// Streams that take everything and give nothing.
-    #[cfg(feature = "sandbox")]
-    pub(crate) fn nowhere() -> Self {
-        Self::new(
-            Box::new(io::sink()),
-            Box::new(io::sink()),
-            Box::new(io::empty()),
-        )
-    }
-
     /// Writes a block of text to standard output; a line break is added when it does not end in one.
     ///
     /// # Errors

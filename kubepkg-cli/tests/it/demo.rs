@@ -5,7 +5,7 @@ use std::process::Command;
 use crate::desk::ran;
 
 #[test]
-fn shows_the_main_job_from_install_to_removal() {
+fn shows_a_platform_going_back_as_one() {
     let empty = tempfile::tempdir().unwrap();
     let output = Command::new(env!("CARGO_BIN_EXE_kubepkg"))
         .arg("demo")
@@ -16,14 +16,10 @@ fn shows_the_main_job_from_install_to_removal() {
     let shown = ran(output);
     assert_eq!(shown.code, 0, "{}{}", shown.stdout, shown.stderr);
     insta::with_settings!({ filters => vec![
-        (r"/\S*/kubepkg-\w+", "DIRECTORY"),
-        (r"127\.0\.0\.1:\d+", "HOST"),
-        (r"sha256:[0-9a-f]+", "DIGEST"),
         (r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d", "YYYY-MM-DD HH:MM:SS"),
         (r"done in \d+\.\d s", "done in N s"),
     ]}, {
         insta::assert_snapshot!(shown.stdout);
     });
-    let news = "hello: UpgradeRolledBack: revision 3 failed";
-    assert!(shown.stderr.contains(news), "{}", shown.stderr);
+    assert_eq!(shown.stderr, "");
 }

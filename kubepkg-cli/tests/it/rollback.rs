@@ -23,11 +23,12 @@ async fn upgraded() -> Desk {
 #[tokio::test]
 async fn asks_for_the_newest_earlier_revision_that_was_applied() {
     let desk = upgraded().await;
+    let plan = "PACKAGE  FROM   TO     REVISION\na        1.1.0  1.0.0  1\n";
     let dry = desk.run(&["rollback", "a", "--dry-run"]);
     assert_eq!(dry.code, 3);
     assert_eq!(
         dry.stdout,
-        "package a: rollback to revision 1 would be requested (dry run)\n"
+        format!("{plan}package a: rollback to revision 1 would be requested (dry run)\n")
     );
     assert!(
         !desk
@@ -39,8 +40,8 @@ async fn asks_for_the_newest_earlier_revision_that_was_applied() {
 
     let asked = desk.run(&["rollback", "a"]);
     assert_eq!(
-        (asked.code, asked.stdout.as_str()),
-        (0, "package a: rollback to revision 1 requested\n")
+        (asked.code, asked.stdout),
+        (0, format!("{plan}package a: rollback to revision 1 requested\n"))
     );
     assert_eq!(
         desk.package("a").await.annotations()[keys::ROLLBACK_TO],

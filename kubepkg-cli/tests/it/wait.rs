@@ -1,5 +1,6 @@
 //! `--wait`.
 
+use kubepkg_api::keys;
 use serde_json::json;
 
 use crate::desk::{Desk, ran, until};
@@ -49,14 +50,20 @@ async fn a_failure_ends_the_wait_at_once_and_lateness_has_its_own_code() {
     "#);
 
     desk.settle("a", "False", "UpgradeFailed", "", 1).await;
-    let failed = desk.run(&["install", "a", "--wait", "--timeout", "1m"]);
+    let retrying = desk
+        .command(&["install", "a", "-y", "--wait", "--timeout", "1m"])
+        .spawn()
+        .unwrap();
+    until("the retry is requested", async || {
+        let annotations = desk.package("a").await.metadata.annotations;
+        annotations.is_some_and(|annotations| annotations.contains_key(keys::RETRY))
+    })
+    .await;
+    desk.settle("a", "False", "UpgradeFailed", "", 2).await;
+    let failed = ran(retrying.wait_with_output().unwrap());
     assert_eq!(failed.code, 1);
-    insta::assert_snapshot!(failed.stderr, @r"
-    nothing to do
-    a: UpgradeFailed: revision 1
-    error: a failed: UpgradeFailed: revision 1
-      try: kubepkg status a
-    ");
+    let error = "error: a failed: UpgradeFailed: revision 2\n  try: kubepkg status a\n";
+    assert!(failed.stderr.ends_with(error), "{}", failed.stderr);
     assert_eq!(
         desk.run(&["install", "a", "--timeout", "1m"]).code,
         2,

@@ -56,6 +56,10 @@ impl PreviewRequest {
     /// Previews the removal.
     pub fn removal(mut package: Package) -> Self {
         package.metadata.deletion_timestamp = Some(Time(jiff::Timestamp::UNIX_EPOCH));
+        // Without the finalizer the operator would have nothing to do.
+        let finalizers = package.finalizers_mut();
+        finalizers.retain(|finalizer| finalizer != keys::CLEANUP_FINALIZER);
+        finalizers.push(keys::CLEANUP_FINALIZER.to_owned());
         Self::of(package)
     }
 

@@ -1,3 +1,5 @@
+//! The course of an atomic plan, from the records of its packages.
+
 use super::*;
 
 /// An atomic upgrade of db, app and the new package extra, in that order, whose Packages are written.

@@ -28,6 +28,8 @@ const FILES: &[(&str, &str)] = embed![
 
 /// The version in the embedded recipes of `hello` and `platform`.
 const FIRST: &str = "1.0.0";
+/// The version in the embedded recipe of `greeting-api`.
+const FIRST_API: &str = "0.3.0";
 /// The version whose pods never become ready.
 const BROKEN: &str = "1.2.0";
 const MAX_REQUEST_BYTES: u64 = 16 << 10;
@@ -68,14 +70,16 @@ impl Workshop {
 }
 
 fn write_recipes(directory: &Path, group: &ApiGroup) -> io::Result<()> {
-    for version in [FIRST, "1.1.0", BROKEN] {
-        for (path, text) in FILES
-            .iter()
-            .filter(|(path, _)| version == FIRST || !path.starts_with("greeting-api"))
-        {
+    for (version, api) in [(FIRST, FIRST_API), ("1.1.0", "0.4.0"), (BROKEN, "0.5.0")] {
+        for (path, text) in FILES {
             let mut text = text
                 .replace(FIRST, version)
+                .replace(FIRST_API, api)
                 .replace(&ApiGroup::default().api_version(), &group.api_version());
+            if path.starts_with("platform/") {
+                // A second pinned member. The recipe ends with its requirements.
+                text = format!("{text}          - {{package: greeting-api, version: ~{api}}}\n");
+            }
             if version == BROKEN {
                 text = text
                     .replace("progressDeadlineSeconds: 600", "progressDeadlineSeconds: 3")

@@ -483,6 +483,28 @@ mod tests {
     }
 
     #[test]
+    fn a_member_keeps_the_shape_of_a_requirer_that_is_gone() {
+        let requirement =
+            json!({ "package": "db", "variant": "ha", "values": { "server": { "size": 3 } } });
+        let before = shaped(json!({}), &[requirement])
+            .remove("db")
+            .unwrap()
+            .unwrap();
+        let variants =
+            json!([{ "name": "default" }, { "name": "ha", "components": [{ "name": "server" }] }]);
+        let source = serde_json::from_value(json!({ "variants": variants })).unwrap();
+        let spec = PackageSpec::default();
+        let alone = |last| {
+            let member = Member::of("db", &spec, &source).keeping(last);
+            shapes([member]).remove("db").unwrap().unwrap()
+        };
+        let kept = alone(Some(before.passed_by()));
+        assert_eq!(kept.variant(), "ha");
+        assert_eq!(kept.values()["server"]["size"], 3);
+        assert_eq!(alone(None).variant(), "default");
+    }
+
+    #[test]
     fn values_of_both_spellings_merge_below_the_packages_own() {
         let own = json!({ "components": { "server": { "values": { "x": { "b": 9 } } } } });
         let short = json!({ "package": "db", "values": { "server": { "x": { "a": 1, "c": 3 } } } });

@@ -45,7 +45,7 @@ pub(crate) fn catalog(repositories: &[(&str, i32, &[&str])]) -> Catalog {
         }
         let text = builder.build(jiff::Timestamp::UNIX_EPOCH, None).unwrap();
         Accepted::trusted(
-            *repository,
+            repository,
             *priority,
             Index::parse(text.as_bytes()).unwrap(),
         )

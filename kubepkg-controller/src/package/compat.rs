@@ -259,3 +259,59 @@ fn act(s: &mut State, action: step::Action) -> Option<Action> {
         }
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use kubepkg_api::Digest;
+    use serde_json::json;
+
+    use super::super::settings::Source;
+    use super::*;
+
+    #[test]
+    fn the_released_decide_adds_the_finalizer_and_reads_the_chart_before_it_records() {
+        let chart =
+            json!({"repository": "oci://example.org/charts", "name": "web", "version": "1.0.0"});
+        let component = json!({"name": "web", "chart": chart, "install": {"namespace": "shop"}});
+        let source = json!({"version": "1.0.0", "variants": [{"name": "default", "components": [component]}]});
+        let package = json!({"metadata": {"name": "shop"}, "spec": {}});
+        let mut o = Observed {
+            now: jiff::Timestamp::UNIX_EPOCH,
+            package: serde_json::from_value(package).unwrap(),
+            source: Source::Present(serde_json::from_value(source).unwrap()),
+            revisions: Vec::new(),
+            charts: BTreeMap::new(),
+            releases: BTreeMap::new(),
+            marked: Some(Ok(Vec::new())),
+            outcomes: BTreeMap::new(),
+            settings: Settings::new(kubepkg_backend::Capabilities {
+                rollback: true,
+                trees: true,
+                synchronous: true,
+            }),
+        };
+        assert_eq!(decide(&o), Decision::Act(Action::AddFinalizer));
+        o.package.metadata.finalizers = Some(vec![keys::CLEANUP_FINALIZER.into()]);
+        for _ in 0..4 {
+            match decide(&o) {
+                Decision::Ask(Question::Charts(charts)) => {
+                    o.charts
+                        .insert(charts[0].to_string(), Ok(Digest::of(b"web")));
+                }
+                Decision::Ask(Question::Releases(releases)) => {
+                    let absent = Ok(kubepkg_backend::State::absent());
+                    o.releases.insert(releases[0].clone(), absent);
+                }
+                Decision::Act(Action::Record(revision)) => {
+                    assert_eq!((revision.number, &*revision.version), (1, "1.0.0"));
+                    assert_eq!(o.charts.len(), 1);
+                    return;
+                }
+                other => panic!("unexpected: {other:?}"),
+            }
+        }
+        panic!("no revision was recorded");
+    }
+}

@@ -66,7 +66,7 @@ pub(super) async fn advance(ctx: &Context, leader: &str) -> Result<Option<Durati
             store(ctx, leader, &intent, Some(&next)).await?;
         }
         Task::Edit(name, settings) => {
-            drop(edit(ctx, name, |package| settings.write_to(package)).await?)
+            drop(edit(ctx, name, |package| settings.write_to(package)).await?);
         }
         Task::Store(next) => store(ctx, leader, &intent, Some(&next)).await?,
         Task::Finish => store(ctx, leader, &intent, None).await?,
@@ -240,7 +240,7 @@ async fn announce(ctx: &Context, package: &Package, message: &str) {
 async fn remove(ctx: &Context, name: &str, intent: &Intent) -> Result<(), Error> {
     let keeps_volumes = ctx.backend.supports(kubepkg_backend::Feature::KeepVolumes);
     let retain = |package: &mut Package| {
-        package.spec.volume_policy = keeps_volumes.then_some(VolumePolicy::Retain)
+        package.spec.volume_policy = keeps_volumes.then_some(VolumePolicy::Retain);
     };
     let Some(package) = edit(ctx, name, retain).await? else {
         return Ok(());

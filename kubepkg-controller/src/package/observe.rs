@@ -108,16 +108,16 @@ pub(super) async fn snapshot(
         params = params.labels(&format!(
             "{} in ({})",
             keys::PACKAGE_LABEL,
-            Vec::from_iter(only.iter().copied()).join(",")
+            only.iter().copied().collect::<Vec<_>>().join(",")
         ));
     } else {
         list(ctx, params.clone(), |source: PackageSource| {
-            drop(view.sources.insert(source.name_any(), source))
+            drop(view.sources.insert(source.name_any(), source));
         })
         .await?;
     }
     list(ctx, params, |revision: PackageRevision| {
-        view.insert_revision(&revision)
+        view.insert_revision(&revision);
     })
     .await?;
     Ok(view)

@@ -99,6 +99,14 @@ async fn run(ctx: &Context, state: &mut State) -> Result<Option<Verdict>, Error>
         match ctx.relations.with(|graph| decide(graph, state)) {
             Step::Ask(question) => Box::pin(answer(ctx, state, *question)).await?,
             Step::Act(action) => {
+                // Only the variant is logged, since its fields may hold values.
+                let kind = || {
+                    format!("{action:?}")
+                        .chars()
+                        .take_while(char::is_ascii_alphabetic)
+                        .collect::<String>()
+                };
+                tracing::debug!(package = state.name(), action = kind(), "acting");
                 let is_last = matches!(*action, Action::RemoveFinalizer(_));
                 Box::pin(perform(ctx, state, *action)).await?;
                 if is_last {

@@ -36,10 +36,10 @@ pub(super) async fn perform(ctx: &Context, s: &mut State, action: Action) -> Res
             write::metadata(ctx, s, json!({ "finalizers": s.package.finalizers() })).await?;
         }
         Action::EndAdoption => {
-            write::metadata(ctx, s, json!({ "annotations": { keys::ADOPT: null } })).await?
+            write::metadata(ctx, s, json!({ "annotations": { keys::ADOPT: null } })).await?;
         }
         Action::AcceptRollback | Action::RefuseRollback(_) | Action::Lead(_) => {
-            answer_rollback(ctx, s, &action).await?
+            answer_rollback(ctx, s, &action).await?;
         }
         Action::Reserve(_) => s.assume(&action),
         Action::Record(draft) => {

@@ -119,6 +119,8 @@ pub async fn predict(ctx: &Context, request: PreviewRequest) -> Result<Preview, 
     } else {
         Vec::new()
     };
+    // The revisions of a Package that is not stored yet need an owner too.
+    package.metadata.uid.get_or_insert_default();
     let source = source.map(Ok);
     let mut state = observe::state_of(
         ctx,

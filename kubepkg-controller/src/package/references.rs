@@ -186,7 +186,7 @@ pub(super) async fn watch(
         match event {
             Ok(watcher::Event::Init | watcher::Event::InitApply(_)) => {}
             Ok(watcher::Event::InitDone) => {
-                relations.wake(references.index().by_package.keys().cloned())
+                relations.wake(references.index().by_package.keys().cloned());
             }
             Ok(watcher::Event::Apply(object) | watcher::Event::Delete(object)) => {
                 relations.wake(references.referrers(&(

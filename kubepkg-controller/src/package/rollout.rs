@@ -105,10 +105,10 @@ pub(super) fn current(s: &State, graph: &Graph) -> Rollout {
         rollout.keep_adopted = recovers;
         rollout.keep_crds |= recovers;
         let restored = revision.restored_from.and_then(|from| s.revision(from));
-        let restores = restored.iter().flat_map(|r| &r.components);
+        let components = restored.iter().flat_map(|r| &r.components);
         rollout
             .restores
-            .extend(restores.filter_map(|c| Some((c.placement.clone(), c.backend_revision?))));
+            .extend(components.filter_map(|c| Some((c.placement.clone(), c.backend_revision?))));
         rollout
             .spared_crds
             .extend(revision.listed(note::SPARED_CRDS));

@@ -67,10 +67,10 @@ pub(super) fn status_of(s: &State, verdict: &Verdict) -> PackageStatus {
     let external = conditions::external_changes(s)
         .next()
         .map(|(_, version)| version);
-    wanted.version = external
+    external
         .or(running.map(|r| r.version.as_str()))
         .unwrap_or_default()
-        .to_owned();
+        .clone_into(&mut wanted.version);
     wanted.variant = running.map(|r| r.variant.clone()).unwrap_or_default();
     wanted.current_revision = running.map_or(0, |r| signed(r.number));
     wanted.retained_volumes = running

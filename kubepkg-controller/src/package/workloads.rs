@@ -216,7 +216,7 @@ impl Workloads {
                 changes.extend(key.map(|key| (key, workload.shortfall())));
             }
             Ok(watcher::Event::Delete(workload)) => {
-                changes.extend(workload.key(kind).map(|key| (key, None)))
+                changes.extend(workload.key(kind).map(|key| (key, None)));
             }
             Ok(watcher::Event::InitDone) => {
                 changes.extend(unlisted.drain(..).map(|key| (key, None)));
@@ -225,10 +225,10 @@ impl Workloads {
             Err(watcher::Error::InitialListFailed(kube::Error::Api(status)))
                 if status.code == 403 =>
             {
-                listed = Some(Err(status.message))
+                listed = Some(Err(status.message));
             }
             Err(error) => {
-                tracing::warn!(kind, error = %chain(&error), "failed to watch workloads; retrying")
+                tracing::warn!(kind, error = %chain(&error), "failed to watch workloads; retrying");
             }
         }
         if let Some(listed) = listed
@@ -237,7 +237,7 @@ impl Workloads {
         {
             relations.wake_all();
         }
-        let changed = changes.into_iter().filter_map(|(key, shortfall)| {
+        let affected = changes.into_iter().filter_map(|(key, shortfall)| {
             let before = content.unavailable.remove(&key);
             let is_news = before
                 .as_ref()
@@ -257,7 +257,7 @@ impl Workloads {
             }));
             is_news.then_some(key.0)
         });
-        changed.collect()
+        affected.collect()
     }
 
     /// The releases whose workloads have now lacked pods for long enough.
@@ -281,14 +281,12 @@ mod tests {
 
     use super::*;
 
-    fn deployment(available: u32) -> watcher::Result<watcher::Event<Workload>> {
+    fn deployment(available: u32) -> watcher::Event<Workload> {
         let annotations =
             json!({"meta.helm.sh/release-namespace": "shop", "meta.helm.sh/release-name": "web"});
         let metadata = json!({"name": "web", "namespace": "shop", "annotations": annotations});
         let object = json!({"metadata": metadata, "spec": {"replicas": 2}, "status": {"availableReplicas": available}});
-        Ok(watcher::Event::Apply(
-            serde_json::from_value(object).unwrap(),
-        ))
+        watcher::Event::Apply(serde_json::from_value(object).unwrap())
     }
 
     #[tokio::test(start_paused = true)]
@@ -296,14 +294,14 @@ mod tests {
         let (workloads, relations) = (Workloads::default(), Relations::default());
         let apply = |event| workloads.apply("Deployment", event, &mut Vec::new(), &relations);
         assert!(
-            apply(deployment(0)).is_empty() && apply(deployment(2)).is_empty(),
+            apply(Ok(deployment(0))).is_empty() && apply(Ok(deployment(2))).is_empty(),
             "a quick start is no news"
         );
-        apply(deployment(1));
+        apply(Ok(deployment(1)));
         assert!(workloads.overdue().is_empty());
         tokio::time::advance(HEALTH_GRACE).await;
         assert_eq!(workloads.overdue(), ["shop/web"]);
-        assert_eq!(apply(deployment(2)), ["shop/web"]);
+        assert_eq!(apply(Ok(deployment(2))), ["shop/web"]);
         assert!(workloads.lock().unavailable.is_empty());
     }
 }

@@ -262,7 +262,7 @@ impl World {
                 }
             }
             Question::Marked => {
-                s.answers.marked = Some(Ok(self.releases.keys().cloned().collect()))
+                s.answers.marked = Some(Ok(self.releases.keys().cloned().collect()));
             }
             other => assert!(s.answers.assume(&other, s.newest())),
         }

@@ -111,16 +111,12 @@ fn version(object: &impl Resource) -> u64 {
 
 impl Selector<'_> {
     /// Takes in a change, and returns whether it can affect a selection.
-    #[expect(
-        clippy::boxed_local,
-        reason = "changes are large, and futures hold them"
-    )]
     fn apply(&mut self, change: Box<Change>) -> bool {
         let view = &mut self.view;
         match *change {
             Change::Package(Event::Init) => (self.listed[0], view.packages) = Default::default(),
             Change::Source(Event::Init) => {
-                (self.listed[1], view.sources, self.malformed) = Default::default()
+                (self.listed[1], view.sources, self.malformed) = Default::default();
             }
             Change::Revision(Event::Init) => (self.listed[2], view.revisions) = Default::default(),
             Change::Package(Event::InitDone) => self.listed[0] = true,
@@ -244,7 +240,7 @@ impl Selector<'_> {
                 }
                 // The snapshot is behind.
                 Err(kube::Error::Api(status)) if matches!(status.code, 404 | 409) => {
-                    again = Some(SOON)
+                    again = Some(SOON);
                 }
                 Err(error) => {
                     let message =

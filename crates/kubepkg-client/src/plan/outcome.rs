@@ -49,6 +49,21 @@ pub(super) fn last_shape<'a>(view: &'a Snapshot, name: &str) -> Option<&'a Passe
     view.history(name).next_back()?.last_shape(reset)
 }
 
+/// The shapes that the operator gives the choices.
+pub(super) fn shapes_after(
+    before: &Snapshot,
+    choices: &[Choice<'_>],
+) -> BTreeMap<String, Result<Shape, ShapeError>> {
+    shapes(choices.iter().map(|choice| {
+        let is_reset = choice
+            .target
+            .as_ref()
+            .is_some_and(|target| target.resets_shape);
+        Member::of(&choice.name, &choice.spec, choice.source.spec)
+            .keeping(last_shape(before, &choice.name).filter(|_| !is_reset))
+    }))
+}
+
 pub(super) struct Outcome<'a> {
     pub(super) before: &'a Inventory,
     pub(super) choices: BTreeMap<String, Choice<'a>>,
@@ -66,14 +81,7 @@ impl<'a> Outcome<'a> {
                     .keeping(last_shape(before, name)),
             )
         }));
-        let new = shapes(choices.iter().map(|choice| {
-            let is_reset = choice
-                .target
-                .as_ref()
-                .is_some_and(|target| target.resets_shape);
-            Member::of(&choice.name, &choice.spec, choice.source.spec)
-                .keeping(last_shape(before, &choice.name).filter(|_| !is_reset))
-        }));
+        let new = shapes_after(before, &choices);
         let mut outcome = Self {
             before,
             choices: BTreeMap::new(),

@@ -14,7 +14,7 @@ use kubepkg_resolve::{
 };
 
 use super::diagnose::diagnose;
-use super::outcome::{Choice, last_shape};
+use super::outcome::{Choice, last_shape, shapes_after};
 use super::refusal::PlanError;
 use super::step::Why;
 use super::supply::{Source, Supply};
@@ -35,6 +35,8 @@ struct Search<'s, 'a> {
     touched: BTreeSet<String>,
     /// Installed packages that must keep their version.
     locked: BTreeSet<String>,
+    /// The variants that packages keep from former requirers, which the solver does not know.
+    kept: BTreeMap<String, String>,
 }
 
 /// Every package that the cluster has after the plan.
@@ -51,10 +53,10 @@ pub(super) fn select<'a>(
         installed: installed(supply),
         touched,
         locked: BTreeSet::new(),
+        kept: BTreeMap::new(),
     };
-    let problem = search.problem(requests)?;
     loop {
-        let catalog = search.catalog();
+        let (problem, catalog) = (search.problem(requests)?, search.catalog());
         let solution = solve(&catalog, &problem).map_err(|error| diagnose(supply, error))?;
         if search.tighten(&solution, requests) {
             continue;
@@ -62,7 +64,10 @@ pub(super) fn select<'a>(
         solution.iter().try_for_each(check_provider)?;
         let choice =
             |selected: &Selected<'_>| search.choice(selected, request_for(requests, selected));
-        return Ok(solution.iter().filter_map(choice).collect());
+        let choices: Vec<_> = solution.iter().filter_map(choice).collect();
+        if !search.keep_variants(&choices) {
+            return Ok(choices);
+        }
     }
 }
 
@@ -172,10 +177,7 @@ impl<'a> Search<'_, 'a> {
                 });
             }
             PlanError::check_constraint(constraint, || name.to_owned())?;
-            let own = view
-                .packages
-                .get(name)
-                .map(|package| package.spec.variant.as_str());
+            let own = view.packages.get(name).map(|own| self.variant(name, own));
             problem = problem.request(on_package(
                 name,
                 constraint,
@@ -192,7 +194,7 @@ impl<'a> Search<'_, 'a> {
                     on_package(
                         name,
                         pin(installed.package, installed.source.version()),
-                        &installed.package.spec.variant,
+                        self.variant(name, installed.package),
                     ),
                     version,
                 );
@@ -208,6 +210,26 @@ impl<'a> Search<'_, 'a> {
             .keys()
             .filter(|name| self.supply.is_hand_written(name))
             .fold(problem, Problem::prefer))
+    }
+
+    /// The variant that an installed package must run; empty if its requirers choose.
+    fn variant<'p>(&'p self, name: &str, package: &'p Package) -> &'p str {
+        self.kept.get(name).unwrap_or(&package.spec.variant)
+    }
+
+    /// Updates `kept` from the choices. Returns whether that may change the result.
+    fn keep_variants(&mut self, choices: &[Choice<'_>]) -> bool {
+        let (shapes, known) = (shapes_after(self.supply.view, choices), self.kept.len());
+        for choice in choices {
+            if let Some(Ok(shape)) = shapes.get(&choice.name)
+                && !shape.former_requirers().is_empty()
+                && shape.variant() != choice.variant
+            {
+                self.kept
+                    .insert(choice.name.clone(), shape.variant().to_owned());
+            }
+        }
+        self.kept.len() > known
     }
 
     /// The releases that the requests and the installed packages can reach; no others are decoded.

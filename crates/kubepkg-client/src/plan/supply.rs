@@ -106,7 +106,7 @@ impl<'a> Supply<'a> {
                     if !self.is_named(name)
                         && heading.is_some_and(|heading| heading.spec == own.spec) =>
                 {
-                    *other = own
+                    *other = own;
                 }
                 Some(_) => {}
                 None => sources.push(own),

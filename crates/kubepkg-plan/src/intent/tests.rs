@@ -98,7 +98,10 @@ fn a_failure_takes_everything_back_dependents_first_and_removes_what_was_added()
 fn the_point_of_no_return_waits_for_all_before_it_and_is_not_undone() {
     let (mut view, intent) = started([false, true]);
     assert_eq!(
-        Vec::from_iter(run(&mut view, intent.clone()).1.frozen()),
+        run(&mut view, intent.clone())
+            .1
+            .frozen()
+            .collect::<Vec<_>>(),
         ["app", "extra"]
     );
     view.apply("db 2.0.0", "2.0.0", "Applied");

@@ -45,9 +45,9 @@ pub(super) fn report(s: &State, graph: &Graph, wanted: Wanted<'_>) -> Flow<Verdi
     let mut verdict = Verdict::from(settled);
     if let Some((available, look_again)) = wanted.set_aside {
         verdict.available = Some(available);
-        look_again
-            .into_iter()
-            .for_each(|delay| verdict.within(delay));
+        if let Some(delay) = look_again {
+            verdict.within(delay);
+        }
     }
     Ok(verdict)
 }
@@ -261,7 +261,7 @@ fn remarks(s: &State, running: &Stored, is_ready: bool) -> String {
         .shape
         .iter()
         .flatten()
-        .flat_map(|shape| shape.former_requirers());
+        .flat_map(kubepkg_api::shape::Shape::former_requirers);
     if let Some(former) = list_note(former).filter(|_| is_ready) {
         remarks.push(format!(
             "it keeps what {former} passed to it until its annotation {} changes",

@@ -101,15 +101,15 @@ impl Answers {
             }
             Question::Records(placement) => drop(self.records.insert(placement, Ok(Vec::new()))),
             Question::Checks(component, ..) => {
-                drop(self.checks.insert((newest, component), Ok(())))
+                drop(self.checks.insert((newest, component), Ok(())));
             }
             Question::Api(api) => self.apis.extend([(api, Some(true))]),
             Question::Crds(names) => self.crds.extend(names.into_iter().map(|name| (name, None))),
             Question::ReleaseOf(package, placement) => {
-                self.other_releases.extend([((package, placement), None)])
+                self.other_releases.extend([((package, placement), None)]);
             }
             Question::CrdChanges(question) => {
-                self.crd_changes.push((question, Ok(CrdChanges::default())))
+                self.crd_changes.push((question, Ok(CrdChanges::default())));
             }
             Question::Peers => self.peers = Some(Peers::Settled),
             Question::Platform(_) => self.platform = Some(Ok(rollback::Plan::default())),

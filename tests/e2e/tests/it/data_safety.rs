@@ -248,11 +248,11 @@ async fn moves_both_ways(case: Case<'_>) {
     assert_eq!(case.uid(&data).await, before);
     case.deploy(6, &[&without("first"), &without("second")])
         .await;
-    assert_eq!(
-        case.uid(&data).await,
-        None,
-        "an upgrade deletes what no component renders"
-    );
+    assert_eq!(case.uid(&data).await, before, "an upgrade keeps volumes");
+    case.configure(json!({"spec": {"volumePolicy": "Delete"}}))
+        .await;
+    case.until(&data, "the deletion of the claim", Value::is_null)
+        .await;
 }
 
 async fn failed_move(case: Case<'_>) {

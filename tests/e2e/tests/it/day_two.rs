@@ -2,6 +2,7 @@
 
 mod diff;
 mod secrets;
+mod unattended;
 
 use kube::api::{Patch, PatchParams};
 use kubepkg_api::keys;

@@ -291,7 +291,8 @@ async fn an_operator_upgrade_creates_no_revision_where_relations_were_ignored()
     let digest = format!("kubepkg.dev/desired-digest={desired}");
     for (which, annotation) in [
         ("app-1", digest.as_str()),
-        ("--all", "kubepkg.dev/relations-"),
+        ("--all", "kubepkg.dev/source-"),
+        ("--all", "kubepkg.dev/provenance-"),
     ] {
         stage
             .kubectl(&[

@@ -177,9 +177,11 @@ impl<'a> Case<'a> {
     }
 
     pub(crate) async fn delete(&self, object: &Value) {
-        let request = self
-            .request(object)
-            .delete(name_of(object), &DeleteParams::default());
+        self.delete_with(object, &DeleteParams::default()).await;
+    }
+
+    pub(crate) async fn delete_with(&self, object: &Value, params: &DeleteParams) {
+        let request = self.request(object).delete(name_of(object), params);
         match self.client.request_text(request.unwrap()).await {
             Err(kube::Error::Api(status)) if status.code == 404 => {}
             deleted => drop(deleted.unwrap()),

@@ -121,6 +121,9 @@ async fn wanted_again(case: Case<'_>) {
         "app",
         &[&data, &hook("pre-delete", job("farewell", "never"))],
     );
+    // The delete hooks of a release whose volume is kept do not run.
+    case.configure(json!({"spec": {"volumePolicy": "Delete"}}))
+        .await;
     case.deploy(1, &[&app]).await;
     let before = case.uid(&data).await;
     case.offer("2.0.0", &[]).await;

@@ -152,8 +152,12 @@ async fn a_crd_change_that_breaks_existing_objects_stops_before_anything_changes
     create_widget(&stage, json!({ "size": 3, "color": "red" })).await?;
     annotate(&stage, "shop", "kubepkg.dev/rollback-to=1")?;
     stage
-        .until_message_has("shop", "remove field spec.color, which Widget mine uses")
+        .until_message_has("shop", "CRDs that cannot go back stay")
         .await?;
+    assert_eq!(
+        field(&stage, &stage.kind("widgets"), "mine", "/spec/color")?,
+        "red"
+    );
     for (version, change) in [
         (
             "3.0.0",
@@ -176,11 +180,15 @@ async fn a_crd_change_that_breaks_existing_objects_stops_before_anything_changes
     assert_eq!(stage.ready("shop")?, "False UnsafeCRDUpgrade");
     assert_eq!(
         stage.history("shop")?,
-        ["1 2.0.0 Superseded", "2 2.1.0 Applied"]
+        [
+            "1 2.0.0 Superseded",
+            "2 2.1.0 Superseded",
+            "3 2.0.0 Applied from 1"
+        ]
     );
     annotate(&stage, "shop", "kubepkg.dev/allow-unsafe-crd-upgrade=5.0.0")?;
     stage
-        .until_message_has("shop", "succeeded, revision 3")
+        .until_message_has("shop", "succeeded, revision 4")
         .await
 }
 
@@ -194,7 +202,9 @@ async fn a_crd_is_handed_over_from_an_install_that_never_finished() -> Result<()
             .file("templates/crd.yaml", &text),
     )?;
     stage.chart(&chart("0.2.0").file("templates/crd.yaml", &text))?;
-    install(&stage, "old", "0.1.0", &json!({ "crds": [crd] }))?;
+    publish(&stage, "old", "0.1.0", &json!({ "crds": [crd] }))?;
+    // Its next version cannot start before the hand-over, so the install runs until it times out.
+    stage.package("old", json!({ "upgrade": { "timeout": "15s" } }))?;
     create_widget(&stage, json!({})).await?;
     install(&stage, "new", "0.2.0", &json!({ "crds": [crd] }))?;
     publish(&stage, "old", "1.0.0", &json!({ "dependsOn": ["new"] }))?;

@@ -3,6 +3,8 @@
 use std::fmt;
 use std::sync::Arc;
 
+use kubepkg_syntax::ImageRef;
+
 use crate::index::{Index, Release};
 
 /// Why a [`Policy`] refuses an index or a version.
@@ -140,11 +142,10 @@ impl Policy for AllowedRegistries {
             .iter()
             .map(|tree| ("package tree", tree.url.clone()));
         let images = spec.images.iter().map(|image| ("image", image.clone()));
-        match charts
-            .chain(tree)
-            .chain(images)
-            .find(|(_, location)| !self.allows(location))
-        {
+        match charts.chain(tree).chain(images).find(|(kind, location)| {
+            let qualified = (*kind == "image").then(|| ImageRef::split(location).qualified());
+            !self.allows(location) && !qualified.is_some_and(|image| self.allows(&image))
+        }) {
             Some((kind, location)) => Err(Refusal(format!(
                 "{kind} {location} is not in an allowed registry ({})",
                 self.0.join(", ")
@@ -154,14 +155,17 @@ impl Policy for AllowedRegistries {
     }
 }
 
-/// Drops the scheme and trailing slashes, and lowercases the host.
+/// Drops the scheme and trailing slashes, lowercases the host, and gives Docker Hub one name.
 fn normalize(location: &str) -> String {
     let rest = ["oci://", "https://", "http://"]
         .iter()
         .find_map(|scheme| location.strip_prefix(scheme));
     let rest = rest.unwrap_or(location).trim_end_matches('/');
     let (host, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-    host.to_ascii_lowercase() + path
+    match host.to_ascii_lowercase().as_str() {
+        "index.docker.io" | "registry-1.docker.io" => format!("docker.io{path}"),
+        host => format!("{host}{path}"),
+    }
 }
 
 #[cfg(test)]

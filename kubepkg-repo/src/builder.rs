@@ -6,13 +6,16 @@ use std::path::Path;
 use futures::{StreamExt, TryStreamExt, stream};
 use jiff::Timestamp;
 use kubepkg_api::v1::PackageSource;
-use kubepkg_api::{OciUrl, PackageName, PackageSourceSpec, SourceKind, chain, keys};
+use kubepkg_api::{OciUrl, PackageName, PackageSourceSpec, SourceKind, Version, chain, keys};
 use kubepkg_source::{Charts, FetchError};
 use serde_json::{Map, Value, json};
 
+use crate::delegation;
 use crate::file::{self, FileError};
-use crate::index::{Index, IndexError, IndexPackage, KIND, MAX_INDEX, Release, whole_seconds};
-use crate::signature::to_yaml;
+use crate::index::{
+    Index, IndexError, IndexPackage, KIND, MAX_INDEX, Release, is_far_ahead, whole_seconds,
+};
+use crate::signature::{Signatures, to_yaml};
 use crate::sources::{self, DocumentError};
 
 const PARALLEL_DOWNLOADS: usize = 8;
@@ -56,6 +59,9 @@ pub enum BuildError {
     /// Merging would lose this published version.
     #[error("cannot merge: the published version {0} needs a newer kubepkg")]
     Unsupported(String),
+    /// The version to yank is not in the index.
+    #[error("{0} is not in the index")]
+    NotPublished(String),
     /// Clients would refuse the result, for example for its size.
     #[error("the resulting index would be unreadable")]
     Unreadable(#[source] IndexError),
@@ -65,6 +71,8 @@ pub enum BuildError {
 #[derive(Clone, Debug, Default)]
 pub struct IndexBuilder {
     published: BTreeMap<String, IndexPackage>,
+    /// The date of the merged index.
+    merged: Option<Timestamp>,
     added: Vec<(String, PackageSource)>,
     /// The origin of each added name, version and build.
     origins: BTreeMap<(PackageName, String, i32), String>,
@@ -79,12 +87,14 @@ impl IndexBuilder {
         if let Some(version) = published.unsupported().next() {
             return Err(BuildError::Unsupported(version.to_owned()));
         }
+        let merged = published.generated();
         let published = published
             .packages()
             .map(|package| (package.name.clone(), package.clone()))
             .collect();
         Ok(Self {
             published,
+            merged,
             ..Self::default()
         })
     }
@@ -129,6 +139,40 @@ impl IndexBuilder {
         Ok(())
     }
 
+    /// Withdraws or restores a published version: one of its builds, or all.
+    ///
+    /// # Errors
+    /// There is no such version.
+    pub fn set_yanked(
+        &mut self,
+        package: &str,
+        version: &Version,
+        build: Option<i32>,
+        yanked: bool,
+    ) -> Result<(), BuildError> {
+        let releases = self
+            .published
+            .get_mut(package)
+            .into_iter()
+            .flat_map(|package| &mut package.releases);
+        let mut named = releases
+            .filter(|release| {
+                release.version() == version && release.version().metadata() == version.metadata()
+            })
+            .filter(|release| build.is_none_or(|build| build == release.build()))
+            .peekable();
+        if named.peek().is_none() {
+            let build = build
+                .map(|build| format!(" build {build}"))
+                .unwrap_or_default();
+            return Err(BuildError::NotPublished(format!(
+                "{package} {version}{build}"
+            )));
+        }
+        named.for_each(|release| release.yanked = yanked);
+        Ok(())
+    }
+
     /// Downloads and pins the added charts that have no digest. With `verify`, checks the pinned ones too.
     ///
     /// # Errors
@@ -165,7 +209,7 @@ impl IndexBuilder {
             .await
     }
 
-    /// Produces the text of `index.yaml`.
+    /// Produces the text of `index.yaml`. It is not dated before a merged index that clients may have accepted.
     ///
     /// # Errors
     /// A chart is not pinned, or a published version would change.
@@ -174,12 +218,17 @@ impl IndexBuilder {
         generated: Timestamp,
         expires: Option<Timestamp>,
     ) -> Result<String, BuildError> {
+        let ahead = self
+            .merged
+            .filter(|merged| !is_far_ahead(*merged, generated));
+        let generated = ahead.map_or(generated, |merged| merged.max(generated));
         let mut packages = self.published;
         for (origin, source) in self.added {
+            let signatures = delegation::of_source(&source).map_err(invalid(&origin))?;
             let name = source.metadata.name.unwrap_or_default();
             let package = packages.entry(name.clone()).or_default();
             package.name = name;
-            insert(package, &origin, &source.spec)?;
+            insert(package, &origin, &source.spec, signatures)?;
             let mut annotations = source.metadata.annotations.unwrap_or_default();
             for (key, field) in [
                 (keys::DESCRIPTION, &mut package.description),
@@ -224,6 +273,7 @@ fn insert(
     package: &mut IndexPackage,
     origin: &str,
     spec: &PackageSourceSpec,
+    signatures: Signatures,
 ) -> Result<(), BuildError> {
     let components = spec.variants.iter().flat_map(|variant| &variant.components);
     if let Some(chart) = components
@@ -235,18 +285,29 @@ fn insert(
         )));
     }
     let release = Release::new(spec).map_err(invalid(origin))?;
-    match package
+    let at = match package
         .releases
         .binary_search_by(|other| other.newest_first(&release))
     {
-        Err(at) => package.releases.insert(at, release),
-        Ok(at) if package.releases[at].digest() == release.digest() => {}
+        Err(at) => {
+            package.releases.insert(at, release);
+            at
+        }
+        Ok(at) if package.releases[at].digest() == release.digest() => at,
         Ok(_) => {
             return Err(BuildError::Changed {
                 origin: origin.to_owned(),
                 release: format!("{} {release}", package.name),
             });
         }
+    };
+    if !signatures.0.is_empty() {
+        let listed = &mut package.releases[at].signatures;
+        let earlier = listed
+            .as_deref()
+            .and_then(|list| delegation::parse(list).ok())
+            .unwrap_or_default();
+        *listed = Some(Box::new(json!(earlier.merged(signatures).0)));
     }
     Ok(())
 }

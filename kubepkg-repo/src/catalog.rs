@@ -9,6 +9,7 @@ use kubepkg_resolve::{Constraint, ConstraintError};
 
 use crate::accepted::Accepted;
 use crate::admission::{Admission, Refusal};
+use crate::holdings::Holdings;
 use crate::index::{IndexPackage, Release};
 
 /// How many versions an error message lists.
@@ -44,6 +45,16 @@ pub enum SelectError {
         /// The newest few versions.
         newest: Vec<String>,
     },
+    /// Every matching version is yanked.
+    #[error(
+        "{release} was yanked from repository {repository}; choose another version, or request exactly this one"
+    )]
+    Yanked {
+        /// The package and its newest matching version.
+        release: String,
+        /// The repository that supplies the package.
+        repository: String,
+    },
     /// The admission policy refuses every matching version.
     #[error("the admission policy refused {release} from repository {repository}: {refusal}")]
     Refused {
@@ -69,6 +80,7 @@ pub struct Offer<'a> {
     repository: &'a str,
     package: &'a IndexPackage,
     admission: &'a Admission,
+    holdings: Option<&'a Holdings>,
 }
 
 /// A chosen version of a package.
@@ -142,11 +154,13 @@ impl Catalog {
                     repository: accepted.name(),
                     package: accepted.index().package(package)?,
                     admission: &self.admission,
+                    holdings: accepted.holdings.as_deref(),
                 })
             })
     }
 
     /// Selects the newest admitted version and build that matches a constraint. An empty one matches all.
+    /// Versions that the mirror holds are preferred, and only an exact version selects a yanked one.
     ///
     /// # Errors
     /// There is no such package or version, or the policy refuses it.
@@ -190,8 +204,29 @@ impl<'a> Offer<'a> {
         self.package
     }
 
-    /// The versions that the policy admits, newest first.
+    /// The admitted versions that a package moves to by itself, newest first: not yanked, and not lacking in the mirror.
     pub fn admitted(self) -> impl Iterator<Item = &'a Release> {
+        self.pinnable()
+            .filter(move |release| self.rank(release) == (false, false))
+    }
+
+    /// The admitted versions in the order of preference: those of [`Offer::admitted`], then those that the mirror
+    /// lacks, then the yanked ones.
+    pub fn ranked(self) -> Vec<&'a Release> {
+        let mut releases: Vec<_> = self.pinnable().collect();
+        releases.sort_by_key(|release| self.rank(release));
+        releases
+    }
+
+    fn rank(self, release: &Release) -> (bool, bool) {
+        let is_lacking = self
+            .holdings
+            .is_some_and(|mirror| !mirror.held.contains(release.digest()));
+        (release.is_yanked(), is_lacking)
+    }
+
+    /// All versions that the policy admits, newest first. A pin or a lock may name any of them.
+    pub fn pinnable(self) -> impl Iterator<Item = &'a Release> {
         self.package
             .releases()
             .iter()
@@ -215,12 +250,20 @@ impl<'a> Offer<'a> {
         let parsed =
             parsed.map_err(|error| SelectError::Constraint(constraint.to_owned(), error))?;
         let releases = self.package.releases();
-        let mut refused = None;
-        for release in releases.iter().filter(|release| {
+        let (mut refused, mut ranked) = (None, Vec::from_iter(releases));
+        ranked.sort_by_key(|release| self.rank(release));
+        for release in ranked.into_iter().filter(|release| {
             parsed
                 .as_ref()
                 .is_none_or(|parsed| parsed.matches(release.version()))
         }) {
+            if !release.is_selectable_by(constraint) {
+                refused.get_or_insert_with(|| SelectError::Yanked {
+                    release: format!("{package} {release}"),
+                    repository: repository.to_owned(),
+                });
+                continue;
+            }
             let Err(refusal) = self.admit(release) else {
                 return Ok(Selected {
                     repository,
@@ -244,6 +287,12 @@ impl<'a> Offer<'a> {
             repository: repository.to_owned(),
             constraint: constraint.to_owned(),
             newest: unsupported
+                .chain(
+                    self.package
+                        .unsigned
+                        .iter()
+                        .map(|version| format!("{version} which is left out")),
+                )
                 .chain(releases.iter().map(Release::to_string))
                 .take(MAX_LISTED)
                 .collect(),

@@ -14,11 +14,22 @@ use crate::transport::{Response, Transport, redact_url};
 pub(crate) const INDEX_FILE: &str = "index.yaml";
 pub(crate) const SIGNATURE_FILE: &str = "index.yaml.sig";
 pub(crate) const ROOT_FILE: &str = "root.yaml";
+pub(crate) const HOLDINGS_FILE: &str = "mirror.yaml";
+/// The longest chain of roots, and the other files.
+pub(crate) const MAX_FILES: usize = 1024 + 4;
 /// The time allowed for all files together, whatever the transport.
 const TIME_LIMIT: Duration = Duration::from_mins(5);
 
 pub(crate) fn root_file(version: i32) -> String {
     format!("root/{version}.yaml")
+}
+
+pub(crate) fn size_limit(name: &str) -> u64 {
+    match name {
+        INDEX_FILE => MAX_INDEX,
+        HOLDINGS_FILE => 8 << 20,
+        _ => MAX_METADATA,
+    }
 }
 
 /// Content and ETag by standard file name.
@@ -64,11 +75,7 @@ impl<'a> Downloads<'a> {
     }
 
     pub(crate) async fn get(&mut self, name: &str) -> Result<Option<Bytes>, LoadError> {
-        let limit = if name == INDEX_FILE {
-            MAX_INDEX
-        } else {
-            MAX_METADATA
-        };
+        let limit = size_limit(name);
         let cached = self.cached.and_then(|files| files.get(name));
         let etag = cached.and_then(|(_, etag)| etag.as_deref());
         let failed = |source| LoadError::Fetch(self.location(name), source);

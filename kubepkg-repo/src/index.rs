@@ -9,7 +9,7 @@ mod split;
 
 use std::collections::BTreeMap;
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use kubepkg_api::{Digest, PackageName};
 use kubepkg_yaml::Limits;
 use serde::Deserialize;
@@ -20,6 +20,8 @@ pub use self::release::Release;
 pub(crate) const KIND: &str = "RepositoryIndex";
 /// Size limit of an index.
 pub(crate) const MAX_INDEX: u64 = 64 << 20;
+/// Covers a clock that is set to the wrong time zone.
+const MAX_CLOCK_SKEW: SignedDuration = SignedDuration::from_hours(24);
 const MAX_THREADS: usize = 8;
 
 /// A well-formed index whose spec digests are correct. [`Accepted`](crate::Accepted) is one that is also trusted.
@@ -29,7 +31,7 @@ pub struct Index {
     generated: Option<Timestamp>,
     expires: Option<Timestamp>,
     /// Sorted by name.
-    packages: Vec<IndexPackage>,
+    pub(crate) packages: Vec<IndexPackage>,
 }
 
 /// A package in an index.
@@ -40,6 +42,8 @@ pub struct IndexPackage {
     pub(crate) home: String,
     pub(crate) releases: Vec<Release>,
     pub(crate) unsupported: Vec<String>,
+    /// The versions that were left out because their delegation has not signed them.
+    pub(crate) unsigned: Vec<String>,
 }
 
 #[derive(Deserialize)]
@@ -138,9 +142,11 @@ impl Index {
         let at = self
             .packages
             .binary_search_by(|package| package.name.as_str().cmp(name));
-        self.packages
-            .get(at.ok()?)
-            .filter(|package| !package.releases.is_empty() || !package.unsupported.is_empty())
+        self.packages.get(at.ok()?).filter(|package| {
+            !package.releases.is_empty()
+                || !package.unsupported.is_empty()
+                || !package.unsigned.is_empty()
+        })
     }
 
     /// The versions that were skipped because they need a newer kubepkg, as `NAME VERSION (CAUSE)`.
@@ -148,6 +154,13 @@ impl Index {
         self.packages
             .iter()
             .flat_map(|package| &package.unsupported)
+            .map(String::as_str)
+    }
+
+    pub(crate) fn unsigned(&self) -> impl Iterator<Item = &str> {
+        self.packages
+            .iter()
+            .flat_map(|package| &package.unsigned)
             .map(String::as_str)
     }
 }
@@ -205,6 +218,7 @@ impl IndexPackage {
             home: listing.home.unwrap_or_default(),
             releases,
             unsupported,
+            unsigned: Vec::new(),
         })
     }
 }
@@ -263,6 +277,11 @@ fn read_pieces(pieces: &[&[u8]]) -> Result<Vec<IndexPackage>, IndexError> {
         }
         Ok(packages)
     })
+}
+
+/// Whether a date can only come from a wrong clock. Nothing is ahead of the epoch, which stands for "no clock".
+pub(crate) fn is_far_ahead(date: Timestamp, now: Timestamp) -> bool {
+    now != Timestamp::UNIX_EPOCH && now.duration_until(date) > MAX_CLOCK_SKEW
 }
 
 /// Drops the fraction of a second, which neither the file formats nor Kubernetes timestamps carry.

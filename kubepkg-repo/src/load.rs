@@ -4,6 +4,7 @@
 //! signatures have been verified.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use jiff::Timestamp;
@@ -14,14 +15,20 @@ use kubepkg_source::Remote;
 
 use crate::accepted::Accepted;
 use crate::admission::Admission;
+use crate::artifact::{Artifact, is_oci};
 use crate::chain;
+use crate::delegation;
 use crate::download::{Downloads, INDEX_FILE, ROOT_FILE, SIGNATURE_FILE};
-use crate::index::{Index, whole_seconds};
+use crate::holdings::Holdings;
+use crate::index::{Index, is_far_ahead, whole_seconds};
 use crate::key::PublicKey;
 use crate::load_error::LoadError;
 use crate::root::{Role, Root};
 use crate::signature::Signatures;
 use crate::transport::{LocalFiles, Transport, Transports, redact_url};
+
+/// The pauses before files that do not fit together are fetched again.
+const REFETCH_AFTER: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(1)];
 
 /// Fetches repositories and decides whether to trust them.
 #[derive(Clone, Debug)]
@@ -29,15 +36,17 @@ pub struct Loader {
     remote: Remote,
     transports: Transports,
     admission: Admission,
+    mirrored: bool,
 }
 
 impl Loader {
-    /// Creates a loader. `remote` serves `http` and `https` unless `transports` does.
+    /// Creates a loader. `remote` serves `http`, `https` and `oci` unless `transports` does.
     pub fn new(remote: Remote, transports: Transports, admission: Admission) -> Self {
         let transports = transports
             .or("http", remote.clone())
             .or("https", remote.clone());
         Self {
+            mirrored: remote.has_mirror(),
             remote,
             transports,
             admission,
@@ -51,6 +60,14 @@ impl Loader {
         self
     }
 
+    /// Also reads which versions bundles have brought into a mirror, so that selection prefers them. A loader whose
+    /// client has a mirror always does.
+    #[must_use]
+    pub fn for_mirror(mut self) -> Self {
+        self.mirrored = true;
+        self
+    }
+
     /// The network client.
     pub fn remote(&self) -> &Remote {
         &self.remote
@@ -61,7 +78,8 @@ impl Loader {
         &self.admission
     }
 
-    /// Loads a repository once, verifying the whole chain of roots.
+    /// Loads a repository once, verifying the whole chain of roots. With [`Timestamp::UNIX_EPOCH`] as `now`, dates are
+    /// not compared with the clock.
     ///
     /// # Errors
     /// A file is unavailable, malformed, untrusted, expired, or older than the Repository's status records.
@@ -87,17 +105,88 @@ impl Loader {
         previous: Option<&Accepted>,
         now: Timestamp,
     ) -> Result<Accepted, LoadError> {
-        let url = &repository.spec.url;
-        let transport = self
-            .transports
-            .for_url(url)
-            .ok_or_else(|| LoadError::Scheme(redact_url(url), self.transports.schemes()))?;
-        accept(transport, &self.admission, repository, previous, now).await
+        let url = repository.spec.url.clone();
+        if let Some(transport) = self.transports.for_url(&url) {
+            let is_local = !url.contains("://") || url.starts_with("file://");
+            let pauses = if is_local { &[][..] } else { &REFETCH_AFTER };
+            return self
+                .load_from(transport, &url, pauses, repository, previous, now)
+                .await;
+        }
+        if !is_oci(&url) {
+            return Err(LoadError::Scheme(
+                redact_url(&url),
+                self.transports.schemes(),
+            ));
+        }
+        let name = repository.metadata.name.as_deref().unwrap_or_default();
+        self.remote
+            .set_plain_http(name, &repository.spec.plain_http_registries);
+        let artifact = Artifact::open(&self.remote, &url).await?;
+        let url = format!("{}/{INDEX_FILE}", artifact.url);
+        self.load_from(&artifact, &url, &[], repository, previous, now)
+            .await
+    }
+
+    async fn load_from(
+        &self,
+        transport: &dyn Transport,
+        url: &str,
+        pauses: &[Duration],
+        repository: &mut Repository,
+        previous: Option<&Accepted>,
+        now: Timestamp,
+    ) -> Result<Accepted, LoadError> {
+        // An import writes this record last, so the index that is read after it is at least as new.
+        let holdings = if self.mirrored {
+            Holdings::fetch(&mut Downloads::new(transport, url, None)).await?
+        } else {
+            None
+        };
+        let whole_chain = repository
+            .status
+            .as_ref()
+            .is_none_or(|status| status.root.is_empty());
+        let mut pauses = pauses.iter();
+        let mut verified_root = String::new();
+        loop {
+            let result = Box::pin(accept(
+                transport,
+                url,
+                &self.admission,
+                repository,
+                previous,
+                now,
+            ))
+            .await;
+            let status = repository.status.get_or_insert_default();
+            if status.root.is_empty() && result.is_err() {
+                status.root = verified_root;
+            }
+            match pauses
+                .next()
+                .filter(|_| result.as_ref().is_err_and(LoadError::may_be_torn))
+            {
+                Some(pause) => tokio::time::sleep(*pause).await,
+                None => {
+                    return result.map(|accepted| Accepted {
+                        holdings: holdings.map(Arc::new),
+                        ..accepted
+                    });
+                }
+            }
+            verified_root = if whole_chain {
+                std::mem::take(&mut status.root)
+            } else {
+                String::new()
+            };
+        }
     }
 }
 
 pub(crate) async fn accept(
     transport: &dyn Transport,
+    index_url: &str,
     admission: &Admission,
     repository: &mut Repository,
     previous: Option<&Accepted>,
@@ -108,7 +197,7 @@ pub(crate) async fn accept(
     let cached = previous.filter(|previous| previous.spec.url == spec.url);
     let mut downloads = Downloads::new(
         transport,
-        &spec.url,
+        index_url,
         cached.map(|previous| &*previous.files),
     );
     let root = match &pinned {
@@ -148,12 +237,13 @@ pub(crate) async fn accept(
             undo_fast_forward(status, now);
         }
     }
-    let index = parse(
+    let published = parse(
         &url,
         bytes,
-        previous.map(|previous| Arc::clone(&previous.index)),
+        previous.map(|previous| Arc::clone(&previous.published)),
     )
     .await?;
+    let index = delegation::apply(&published, root.as_ref().map_or(&[], Root::delegations));
     check_freshness(url, &index, root.is_some(), status, now)?;
     let name = repository.metadata.name.clone().unwrap_or_default();
     admission.admit_index(&name, &index)?;
@@ -168,13 +258,15 @@ pub(crate) async fn accept(
         name,
         spec: Arc::new(spec.clone()),
         index,
+        published,
         root: root.map(Arc::new),
         files: Arc::new(downloads.files),
+        holdings: None,
     })
 }
 
 /// The root keys or plain keys that a Repository pins; `None` if it accepts unsigned indexes instead.
-fn pinned_keys(spec: &RepositorySpec) -> Result<Option<Role>, LoadError> {
+pub(crate) fn pinned_keys(spec: &RepositorySpec) -> Result<Option<Role>, LoadError> {
     let invalid = |problem| LoadError::Trust { problem };
     let (field, pems, threshold) = match (&spec.trust, spec.public_keys.as_slice()) {
         (None, []) if spec.allow_unsigned => return Ok(None),
@@ -311,9 +403,15 @@ fn check_freshness(
         Some(expires) if expires <= now => return Err(LoadError::Expired(url, expires)),
         _ => {}
     }
-    let offered = index.generated().ok_or(LoadError::Undated(url))?;
+    let Some(offered) = index.generated() else {
+        return Err(LoadError::Undated(url));
+    };
+    if is_far_ahead(offered, now) {
+        return Err(LoadError::Future(url, offered));
+    }
     match status.index_generated {
-        Some(Time(accepted)) if offered < accepted => {
+        // A date far ahead was recorded by an older kubepkg or under a wrong clock, and would lock out every index.
+        Some(Time(accepted)) if offered < accepted && !is_far_ahead(accepted, now) => {
             Err(LoadError::IndexRollback { offered, accepted })
         }
         _ => Ok(()),

@@ -65,6 +65,12 @@ pub enum LoadError {
     /// The index or the current root has expired.
     #[error("{0} expired at {1}")]
     Expired(String, Timestamp),
+    /// The index is dated more than a day ahead.
+    #[error("index {0} was generated at {1}, which is in the future")]
+    Future(String, Timestamp),
+    /// A mirror's record of what it holds is malformed, for the given reason.
+    #[error("invalid mirror record {0}: {1}")]
+    Holdings(String, String),
     /// The index does not say when it was generated.
     #[error("index {0} has no `generated` time")]
     Undated(String),
@@ -117,7 +123,7 @@ impl LoadError {
             Self::Scheme(..) | Self::Fetch(..) | Self::NoIndex(_) | Self::NoRoot(_) => {
                 RepositoryReason::FetchFailed
             }
-            Self::Index(..) | Self::Root(..) => RepositoryReason::InvalidIndex,
+            Self::Index(..) | Self::Root(..) | Self::Holdings(..) => RepositoryReason::InvalidIndex,
             _ => RepositoryReason::IndexRefused,
         }
     }
@@ -132,9 +138,21 @@ impl LoadError {
         }
     }
 
+    /// Whether a release in progress can cause it, by replacing one file before another.
+    pub(crate) fn may_be_torn(&self) -> bool {
+        matches!(
+            self,
+            Self::Untrusted { .. } | Self::Unsigned(_) | Self::Signatures(..) | Self::NoRoot(_)
+        )
+    }
+
     /// What to do about it.
     pub fn hint(&self) -> Option<&'static str> {
         Some(match self {
+            Self::NoIndex(url) if url.starts_with("oci://") => {
+                "give the location that `publish --to` was given, or that `bundle import` printed"
+            }
+            Self::Future(..) => "check this machine's clock and the publisher's",
             Self::NoIndex(_) => {
                 "give the location of the index file, usually ending in /index.yaml"
             }

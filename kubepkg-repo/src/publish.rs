@@ -2,12 +2,16 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::builder::BuildError;
+use crate::delegation::sign_source;
 use crate::download::{ROOT_FILE, root_file};
 use crate::file::{self, FileError};
 use crate::index::{Index, IndexError, MAX_INDEX};
 use crate::key::Signer;
+use crate::load_error::LoadError;
 use crate::root::{Root, RootError};
-use crate::signature::{MAX_METADATA, SignatureError, Signatures, load_metadata};
+use crate::signature::{MAX_METADATA, SignatureError, Signatures, load_metadata, to_yaml};
+use crate::sources;
 
 /// A repository file could not be written or signed. No file was changed.
 #[derive(Debug, thiserror::Error)]
@@ -37,6 +41,24 @@ pub enum PublishError {
     /// A signature by the key with this ID would not count.
     #[error("key {0} is not a root key of this version or the previous one")]
     NotRootKey(String),
+    /// The PackageSource with this name or in this file cannot be signed, for the given reason.
+    #[error("cannot sign {0}: {1}")]
+    Source(String, String),
+    /// The index could not be built.
+    #[error(transparent)]
+    Build(#[from] BuildError),
+    /// The repository at this location is unreadable, untrusted or expired.
+    #[error("cannot merge the repository at {0}")]
+    Merge(String, #[source] Box<LoadError>),
+    /// No client would accept the result.
+    #[error("not published, because clients would refuse it")]
+    Unacceptable(#[source] Box<LoadError>),
+    /// The registry at this location failed, or does not let the tag move.
+    #[error("failed to push the index to {0}")]
+    Push(String, #[source] crate::transport::TransportError),
+    /// Other publishers kept replacing the index at this location.
+    #[error("other publishers kept replacing the index at {0}; run the command again")]
+    Overtaken(String),
 }
 
 /// What [`sign_file`] signed.
@@ -45,6 +67,8 @@ pub enum PublishError {
 pub enum Signed {
     /// An index; the signature is in this file.
     Index(PathBuf),
+    /// PackageSources, each as `NAME VERSION build N`.
+    Sources(Vec<String>),
     /// A root.
     Root {
         /// Its version.
@@ -100,6 +124,12 @@ fn archive_path(path: &Path, version: i32) -> PathBuf {
     path.with_file_name(root_file(version))
 }
 
+/// Whether the root keys of the previous version have signed a root, as far as the chain next to `path` shows.
+fn is_linked(path: &Path, root: &Root) -> Result<bool, PublishError> {
+    let previous = existing_root(&archive_path(path, root.version() - 1))?;
+    Ok(previous.is_none_or(|previous| root.missing_signatures(previous.root_role()) == 0))
+}
+
 /// Writes a root, and keeps the chain in `root/VERSION.yaml` next to it: the previous version when it is
 /// replaced, and a `root.yaml` once it is signed.
 ///
@@ -115,7 +145,7 @@ pub fn write_root(path: &Path, root: &Root) -> Result<(), PublishError> {
     };
     let previous = existing_root(path)?.filter(|old| old.version() == root.version() - 1);
     match &previous {
-        Some(old) if is_signed(old) => {}
+        Some(old) if is_signed(old) && is_linked(path, old)? => {}
         Some(old) => return Err(PublishError::Incomplete(old.version())),
         None => check_fork(path, root)?,
     }
@@ -130,15 +160,18 @@ pub fn write_root(path: &Path, root: &Root) -> Result<(), PublishError> {
     Ok(file::write_all(&files)?)
 }
 
-/// Adds a signature to a root (inside the file) or an index (in `FILE.sig`).
+/// Adds a signature to a root or PackageSources (inside the file), or an index (in `FILE.sig`).
 ///
 /// # Errors
-/// The file is neither, the key cannot sign this root, or the signer fails.
+/// The file is none of them, the key cannot sign this root, or the signer fails.
 pub async fn sign_file(path: &Path, signer: &dyn Signer) -> Result<Signed, PublishError> {
     let bytes = file::read(path, MAX_INDEX)?;
     if let Err(error) = Index::parse(&bytes) {
         if load_metadata(&bytes).is_ok_and(|document| document.get("signed").is_some()) {
             return sign_root(path, signer).await;
+        }
+        if let Some(signed) = sign_sources(path, &bytes, signer).await? {
+            return Ok(signed);
         }
         return Err(PublishError::Index(path.to_owned(), error));
     }
@@ -151,6 +184,38 @@ pub async fn sign_file(path: &Path, signer: &dyn Signer) -> Result<Signed, Publi
     signatures.sign(&bytes, signer).await?;
     file::write_file(&detached, signatures.to_list().as_bytes())?;
     Ok(Signed::Index(detached))
+}
+
+/// Returns `None` if the file has no PackageSource.
+async fn sign_sources(
+    path: &Path,
+    bytes: &[u8],
+    signer: &dyn Signer,
+) -> Result<Option<Signed>, PublishError> {
+    let documents =
+        kubepkg_yaml::split_documents(bytes, &kubepkg_yaml::Limits::DEFAULT).unwrap_or_default();
+    let documents = documents
+        .iter()
+        .map(|document| kubepkg_yaml::load_strict(&document.text));
+    let mut documents: Vec<_> = documents.collect::<Result<_, _>>().unwrap_or_default();
+    documents.retain(|document| !document.is_null());
+    let is_source = |document: &serde_json::Value| document["kind"] == "PackageSource";
+    if !documents.iter().any(is_source) {
+        return Ok(None);
+    }
+    let sources = sources::decode(path, bytes).map_err(BuildError::from)?;
+    let mut releases = Vec::new();
+    for (document, (_, mut source)) in documents
+        .iter_mut()
+        .filter(|document| is_source(document))
+        .zip(sources)
+    {
+        releases.push(sign_source(&mut source, signer).await?);
+        document["metadata"] = serde_json::json!(source.metadata);
+    }
+    let texts: Vec<_> = documents.iter().map(to_yaml).collect();
+    file::write_file(path, texts.join("---\n").as_bytes())?;
+    Ok(Some(Signed::Sources(releases)))
 }
 
 async fn sign_root(path: &Path, signer: &dyn Signer) -> Result<Signed, PublishError> {

@@ -23,7 +23,10 @@ pub enum RootError {
     /// The signed part has a field that this version does not know.
     #[error("unknown field {0}; this root needs a newer kubepkg")]
     UnknownField(String),
-    /// The root uses delegations.
+    /// The delegation with this name is invalid, for the given reason.
+    #[error("invalid delegation {0:?}: {1}")]
+    Delegation(String, String),
+    /// No longer returned: delegations are supported.
     #[error("the root uses delegations, which are not supported")]
     Delegations,
     /// A threshold is zero or cannot be met.
@@ -116,6 +119,80 @@ impl Role {
     }
 }
 
+/// A team whose keys must sign every version of some packages.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Delegation {
+    name: String,
+    patterns: Vec<String>,
+    role: Role,
+}
+
+impl Delegation {
+    /// Delegates the packages whose names match any of these shell patterns.
+    ///
+    /// # Errors
+    /// The name is empty, there is no pattern, or one is malformed.
+    pub fn new(name: &str, patterns: Vec<String>, role: Role) -> Result<Self, RootError> {
+        let invalid = |problem: String| Err(RootError::Delegation(name.to_owned(), problem));
+        if name.is_empty() || patterns.is_empty() {
+            return invalid("it needs a name and at least one package pattern".to_owned());
+        }
+        // A pattern that can match no package would protect nothing.
+        let is_pattern = |text: &str| {
+            let allowed =
+                |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "-.*?[]^!".contains(c);
+            let brackets: String = text.matches(['[', ']']).collect();
+            (1..=128).contains(&text.len())
+                && text.chars().all(allowed)
+                && !text.starts_with('!')
+                && !text.contains("[]")
+                && brackets.replace("[]", "").is_empty()
+        };
+        if let Some(pattern) = patterns.iter().find(|pattern| !is_pattern(pattern)) {
+            return invalid(format!("{pattern:?} is not a pattern for package names"));
+        }
+        Ok(Self {
+            name: name.to_owned(),
+            patterns,
+            role,
+        })
+    }
+
+    /// The name of the team.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// The patterns of its packages.
+    pub fn patterns(&self) -> &[String] {
+        &self.patterns
+    }
+
+    /// The keys that sign its packages.
+    pub fn role(&self) -> &Role {
+        &self.role
+    }
+
+    pub(crate) fn covers(&self, package: &str) -> bool {
+        self.patterns
+            .iter()
+            .any(|pattern| fast_glob::glob_match(pattern, package))
+    }
+}
+
+impl DelegationListing {
+    fn resolve(&self, keys: &BTreeMap<String, PublicKey>) -> Result<Delegation, RootError> {
+        let listing = RoleListing {
+            keyids: self.keyids.clone(),
+            threshold: self.threshold,
+        };
+        let role = listing.resolve("delegated", keys).map_err(|error| {
+            RootError::Delegation(self.name.clone(), kubepkg_api::chain(&error))
+        })?;
+        Delegation::new(&self.name, self.packages.clone(), role)
+    }
+}
+
 #[derive(Deserialize)]
 struct Document {
     signed: Body,
@@ -128,8 +205,16 @@ struct Body {
     expires: Timestamp,
     keys: BTreeMap<String, String>,
     roles: Roles,
-    #[serde(skip_serializing)]
-    delegations: Option<Vec<serde_json::Value>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    delegations: Option<Vec<DelegationListing>>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct DelegationListing {
+    name: String,
+    packages: Vec<String>,
+    keyids: Vec<String>,
+    threshold: i32,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -170,6 +255,7 @@ pub struct Root {
     message: Vec<u8>,
     own_role: Role,
     index_role: Role,
+    delegations: Vec<Delegation>,
     signatures: Signatures,
 }
 
@@ -201,10 +287,36 @@ impl Root {
         Self::checked(body, Signatures::default())
     }
 
+    /// Adds delegations, of which the first that matches a package applies. The result is unsigned.
+    ///
+    /// # Errors
+    /// Two have the same name.
+    pub fn with_delegations(mut self, delegations: &[Delegation]) -> Result<Self, RootError> {
+        for Delegation {
+            name,
+            patterns,
+            role,
+        } in delegations
+        {
+            self.body
+                .keys
+                .extend(role.keys.iter().map(|key| (key.id(), key.to_pem())));
+            let RoleListing { keyids, threshold } = role.listing();
+            let listing = DelegationListing {
+                name: name.clone(),
+                packages: patterns.clone(),
+                keyids,
+                threshold,
+            };
+            self.body.delegations.get_or_insert_default().push(listing);
+        }
+        Self::checked(self.body, Signatures::default())
+    }
+
     /// Parses a root and checks its structure.
     ///
     /// # Errors
-    /// The root is malformed, has unknown fields or uses delegations.
+    /// The root is malformed or has unknown fields.
     pub fn parse(bytes: &[u8]) -> Result<Self, RootError> {
         let value = signature::load_metadata(bytes).map_err(malformed)?;
         // Serde's message would quote the whole text, which may be a private key given by mistake.
@@ -225,14 +337,8 @@ impl Root {
         )
     }
 
-    fn checked(body: Body, signatures: Signatures) -> Result<Self, RootError> {
-        if body
-            .delegations
-            .as_ref()
-            .is_some_and(|list| !list.is_empty())
-        {
-            return Err(RootError::Delegations);
-        }
+    fn checked(mut body: Body, signatures: Signatures) -> Result<Self, RootError> {
+        body.delegations.take_if(|list| list.is_empty());
         if body.version < 1 {
             return Err(malformed("the version must be at least 1"));
         }
@@ -248,7 +354,18 @@ impl Root {
             }
             keys.insert(listed.clone(), key);
         }
+        let mut delegations: Vec<Delegation> = Vec::new();
+        for listing in body.delegations.iter().flatten() {
+            if delegations.iter().any(|other| other.name == listing.name) {
+                return Err(RootError::Delegation(
+                    listing.name.clone(),
+                    "listed twice".to_owned(),
+                ));
+            }
+            delegations.push(listing.resolve(&keys)?);
+        }
         Ok(Self {
+            delegations,
             message: canonical::to_vec(&body).map_err(malformed)?,
             own_role: body.roles.root.resolve("root", &keys)?,
             index_role: body.roles.index.resolve("index", &keys)?,
@@ -275,6 +392,11 @@ impl Root {
     /// The keys that sign the index.
     pub fn index_role(&self) -> &Role {
         &self.index_role
+    }
+
+    /// The delegations, in order.
+    pub fn delegations(&self) -> &[Delegation] {
+        &self.delegations
     }
 
     /// The digest of the signed part. Adding signatures does not change it.

@@ -1,6 +1,6 @@
 //! Detached signatures: the content of `index.yaml.sig` and the `signatures` of a root.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -13,6 +13,8 @@ use crate::key::{PublicKey, Signer, SignerError};
 pub(crate) const MAX_METADATA: u64 = 128 << 10;
 /// Checking a signature hashes the whole message, so their number is limited.
 const MAX_SIGNATURES: usize = 64;
+/// How many bytes are hashed for one key, beyond its two likeliest signatures.
+const SEARCH_BYTES: usize = 8 << 20;
 
 /// Signatures could not be read or made.
 #[derive(Debug, thiserror::Error)]
@@ -105,11 +107,26 @@ impl Signatures {
         Ok(())
     }
 
-    /// Counts the keys that signed the message. The key IDs in the file are unauthenticated, so they play no part.
+    /// Both sets, with the newer signature of each key ID, sorted by ID.
+    pub(crate) fn merged(self, newer: Self) -> Self {
+        let entries = self.0.into_iter().chain(newer.0);
+        let by_id: BTreeMap<_, _> = entries.map(|entry| (entry.keyid.clone(), entry)).collect();
+        Self(by_id.into_values().collect())
+    }
+
+    /// Counts the keys that signed the message. The key IDs in the file are unauthenticated, so they only order the
+    /// search: for a large message it ends after the signature with the key's ID and the one without an ID.
     pub fn count_valid(&self, message: &[u8], keys: &BTreeSet<PublicKey>) -> usize {
-        keys.iter()
-            .filter(|key| self.0.iter().any(|entry| entry.is_by(key, message)))
-            .count()
+        let tries = (SEARCH_BYTES / message.len().max(1)).max(2);
+        let has_signed = |key: &&PublicKey| {
+            let (id, mut entries) = (key.id(), Vec::from_iter(&self.0));
+            entries.sort_by_key(|entry| (entry.keyid != id, !entry.keyid.is_empty()));
+            entries
+                .iter()
+                .take(tries)
+                .any(|entry| entry.is_by(key, message))
+        };
+        keys.iter().filter(has_signed).count()
     }
 
     /// The signature file: plain base64 for one signature, otherwise a YAML list.

@@ -2,14 +2,17 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use async_trait::async_trait;
 use bytes::Bytes;
 use kubepkg_source::Remote;
 
-use crate::file;
+use crate::download::{
+    HOLDINGS_FILE, INDEX_FILE, ROOT_FILE, SIGNATURE_FILE, root_file, size_limit,
+};
+use crate::file::{self, FileError};
 
 /// The error of a [`Transport`]. It is shown in the Repository's status, so it must not contain secrets.
 pub type TransportError = Box<dyn std::error::Error + Send + Sync>;
@@ -54,7 +57,7 @@ pub trait Transport: Send + Sync {
     ) -> Result<Response, TransportError>;
 }
 
-/// Index transports by URL scheme, in addition to the built-in `http` and `https`.
+/// Index transports by URL scheme, in addition to the built-in `http`, `https` and `oci`.
 #[derive(Clone, Default)]
 pub struct Transports(BTreeMap<String, Arc<dyn Transport>>);
 
@@ -83,7 +86,12 @@ impl Transports {
     }
 
     pub(crate) fn schemes(&self) -> Vec<String> {
-        self.0.keys().cloned().collect()
+        let schemes = self.0.keys().map(String::as_str).chain(["oci"]);
+        schemes
+            .collect::<std::collections::BTreeSet<_>>()
+            .into_iter()
+            .map(str::to_owned)
+            .collect()
     }
 }
 
@@ -126,6 +134,65 @@ impl Transport for LocalFiles {
             Err(error) if error.is_missing() => Ok(Response::NotFound),
             Err(error) => Err(error.source.into()),
         }
+    }
+}
+
+/// The unverified files of one repository, by standard name.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct FileSet(pub(crate) BTreeMap<String, Bytes>);
+
+impl FileSet {
+    pub(crate) fn is_standard(name: &str) -> bool {
+        let version = name
+            .trim_start_matches("root/")
+            .trim_end_matches(".yaml")
+            .parse();
+        [INDEX_FILE, SIGNATURE_FILE, ROOT_FILE, HOLDINGS_FILE].contains(&name)
+            || version.is_ok_and(|version| root_file(version) == name)
+    }
+
+    /// Reads the files that exist around a local index.
+    pub(crate) fn read(index: &Path) -> Result<Self, FileError> {
+        let mut files = Self::roots(&index.with_file_name(ROOT_FILE))?;
+        files.add(INDEX_FILE, index)?;
+        files.add(SIGNATURE_FILE, &file::with_suffix(index, ".sig"))?;
+        files.add(HOLDINGS_FILE, &index.with_file_name(HOLDINGS_FILE))?;
+        Ok(files)
+    }
+
+    /// Reads a root and the chain next to it.
+    pub(crate) fn roots(root: &Path) -> Result<Self, FileError> {
+        let (mut files, mut version) = (Self::default(), 1);
+        files.add(ROOT_FILE, root)?;
+        while files.add(
+            &root_file(version),
+            &root.with_file_name(root_file(version)),
+        )? {
+            version += 1;
+        }
+        Ok(files)
+    }
+
+    fn add(&mut self, name: &str, path: &Path) -> Result<bool, FileError> {
+        match file::read(path, size_limit(name)) {
+            Err(error) if error.is_missing() => return Ok(false),
+            bytes => self.0.insert(name.to_owned(), bytes?.into()),
+        };
+        Ok(true)
+    }
+}
+
+#[async_trait]
+impl Transport for FileSet {
+    async fn get(
+        &self,
+        url: &str,
+        _limit: u64,
+        _etag: Option<&str>,
+    ) -> Result<Response, TransportError> {
+        Ok(self.0.get(url).map_or(Response::NotFound, |bytes| {
+            Response::found(bytes.clone(), None)
+        }))
     }
 }
 

@@ -323,7 +323,7 @@ async fn take_body(
 /// Reads a body, and goes on with `rest` where it broke off: `rest` is given the value of a `Range` header.
 ///
 /// Only a server that announces ranges is asked for one, and only for content with a digest: pieces of two states of
-/// a file fail the check. As often as the limits allow attempts, and only while each brings something.
+/// a file fail the check. Only requests that bring nothing new count as failed attempts.
 /// With a `file`, the content goes there and the result holds no bytes.
 pub(crate) async fn download<F>(
     first: Response,
@@ -338,25 +338,37 @@ where
 {
     let can_resume = reader.has_claims()
         && header(first.headers(), &ACCEPT_RANGES).is_some_and(|unit| unit == "bytes");
-    let mut response = first;
-    for attempt in 1.. {
-        let before = reader.len();
-        let failure = match take_body(response, &mut reader, file.as_deref_mut(), url).await {
-            Ok(()) => break,
-            Err(failure) => failure,
+    let (mut next, mut furthest, mut stalled) = (Ok(first), 0, 0);
+    loop {
+        let outcome = match next {
+            Ok(response) => take_body(response, &mut reader, file.as_deref_mut(), url).await,
+            Err(failure) => Err(failure),
         };
-        let progress = reader.len() > before;
-        if !can_resume || !progress || !failure.is_transient() || attempt >= limits.retry.attempts {
+        let Err(failure) = outcome else { break };
+        stalled = if reader.len() > furthest {
+            1
+        } else {
+            stalled + 1
+        };
+        furthest = furthest.max(reader.len());
+        let is_hopeless = furthest == 0 || stalled >= limits.retry.attempts;
+        if !can_resume || !failure.is_transient() || is_hopeless || failure.retry_after().is_some()
+        {
             return Err(failure);
         }
+        if stalled > 1 {
+            tokio::time::sleep(limits.retry.wait(stalled - 1, 0.5)).await;
+        }
         tracing::debug!(url = %shown(url), at = reader.len(), %failure, "resuming the download");
-        response = rest(format!("bytes={}-", reader.len())).await?;
+        next = rest(format!("bytes={}-", reader.len())).await;
+        let Ok(response) = &next else { continue };
         let begins = header(response.headers(), &CONTENT_RANGE)
             .and_then(|range| range.strip_prefix("bytes ")?.split_once('-'))
             .and_then(|(start, _)| start.parse::<u64>().ok());
         match response.status() {
             StatusCode::PARTIAL_CONTENT if begins == Some(reader.len()) => {}
             StatusCode::OK if file.is_none() => reader.restart(),
+            status if status.is_server_error() => next = Err(status_failure(response, url, false)),
             // It was the whole after all, or the server changed its mind: the first failure tells more.
             _ => return Err(failure),
         }

@@ -92,6 +92,11 @@ impl Remote {
         self.web.plain_http.set(owner, hosts);
     }
 
+    /// Whether charts and package trees come from a mirror.
+    pub fn has_mirror(&self) -> bool {
+        self.mirror.is_some()
+    }
+
     /// Whether plain HTTP was requested for a registry.
     pub fn is_plain_http(&self, host: &str) -> bool {
         self.web.plain_http.requested(host)
@@ -256,8 +261,8 @@ impl Remote {
             .await
     }
 
-    /// Uploads the next `size` bytes of `content` in one streamed request; `false` if the repository
-    /// already had the blob. The upload is completed only if the bytes match the digest.
+    /// Uploads the next `size` bytes of `content` in one streamed request, or in chunks if that is too large or
+    /// breaks off; `false` if the repository already had the blob. The upload is completed only if the bytes match the digest.
     pub async fn upload_blob(
         &self,
         reference: &OciReference,

@@ -7,7 +7,9 @@
 use std::sync::{Arc, OnceLock};
 
 use http::StatusCode;
-use http::header::{ACCEPT, ETAG, IF_MODIFIED_SINCE, IF_NONE_MATCH, LAST_MODIFIED, RANGE};
+use http::header::{
+    ACCEPT, CACHE_CONTROL, ETAG, IF_MODIFIED_SINCE, IF_NONE_MATCH, LAST_MODIFIED, RANGE,
+};
 use reqwest::{RequestBuilder, Response};
 use url::{Origin, Url};
 
@@ -123,6 +125,10 @@ impl Site {
     ) -> Result<Option<(Validators, Verified)>, Failure> {
         let request = || {
             let mut request = self.net.get(url, ContentKind::Document);
+            // A repository's files must be current and agree with each other, so caches revalidate (RFC 9111, 5.2.1.4).
+            if what == Missing::File {
+                request = request.header(CACHE_CONTROL, "no-cache");
+            }
             if let Some(etag) = &known.etag {
                 request = request.header(IF_NONE_MATCH, etag);
             }

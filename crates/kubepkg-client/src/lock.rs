@@ -36,6 +36,12 @@ impl Lock {
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.packages.keys().map(String::as_str)
     }
+
+    /// The name, spec digest and variant of each package.
+    pub fn releases(&self) -> impl Iterator<Item = (&str, &Digest, &str)> {
+        let packages = self.packages.iter();
+        packages.map(|(name, locked)| (name.as_str(), &locked.digest, locked.variant.as_str()))
+    }
 }
 
 impl Locked {

@@ -27,6 +27,7 @@ mod repositories;
 #[cfg(feature = "sandbox")]
 mod sandbox;
 mod show;
+mod signing;
 mod table;
 #[cfg(feature = "sandbox")]
 mod trial;

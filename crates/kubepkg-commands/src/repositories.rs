@@ -13,6 +13,7 @@ use crate::cluster::Cluster;
 use crate::context::Context;
 use crate::error::CliError;
 use crate::extensions::Extensions;
+use crate::network::Network;
 
 #[derive(Debug, Args)]
 pub(crate) struct TrustArgs {
@@ -86,7 +87,7 @@ impl PolicyArgs {
 #[derive(Debug, Args)]
 #[command(group = clap::ArgGroup::new("keys").args(["public_key", "root_key", "allow_unsigned"]).multiple(true).requires("repo"))]
 pub(crate) struct RepoArgs {
-    /// Use this index instead of a cluster's repositories (repeatable, highest priority first)
+    /// Use this index or oci:// repository instead of a cluster's repositories (repeatable, highest priority first)
     #[arg(long, value_name = "[NAME=]URL_OR_FILE")]
     repo: Vec<String>,
     #[command(flatten)]
@@ -119,13 +120,14 @@ impl RepoArgs {
         }
     }
 
-    /// [`RepoArgs::catalog_with`] the default network options.
+    /// [`RepoArgs::catalog_with`] a client for these network options.
     pub(crate) async fn catalog(
         &self,
+        network: &Network,
         extensions: &Extensions,
         context: &mut Context,
     ) -> Result<Catalog, CliError> {
-        self.catalog_with(remote(SourceOptions::default())?, extensions, context)
+        self.catalog_with(remote(network.options()?)?, extensions, context)
             .await
     }
 

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::archive::CONTENTS;
 use super::error::{BundleError, invalid};
-use super::graph::Platform;
+use super::graph::{Platform, parse_reference};
 use super::member::Member;
 use crate::index::whole_seconds;
 
@@ -36,6 +36,12 @@ pub struct Contents {
     /// The blobs that an earlier bundle carried, each with an image of that bundle that has it.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub omitted: BTreeMap<Digest, String>,
+    /// The one of `images` that is the operator's.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) operator_image: Option<String>,
+    /// Warnings that only creating the bundle can find.
+    #[serde(skip)]
+    pub(super) notes: Vec<String>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -112,7 +118,11 @@ impl Contents {
     }
 
     /// Lists the packages and what they need, each thing once.
-    pub(super) fn of(members: &[Member], created: Timestamp) -> Result<Self, BundleError> {
+    pub(super) fn of(
+        members: &[Member],
+        operator_image: Option<&String>,
+        created: Timestamp,
+    ) -> Result<Self, BundleError> {
         let mut contents = Self {
             api_version: "kubepkg.dev/v1".to_owned(),
             kind: KIND.to_owned(),
@@ -153,9 +163,40 @@ impl Contents {
                 image.packages.push(member.name.clone());
             }
         }
+        if let Some(reference) = operator_image {
+            images
+                .entry(reference)
+                .or_default()
+                .reference
+                .clone_from(reference);
+            contents.operator_image = Some(reference.clone());
+        }
         contents.charts = charts.into_values().collect();
         contents.images = images.into_values().collect();
         Ok(contents)
+    }
+
+    /// The operator's image, if the bundle has it.
+    pub fn operator_image(&self) -> Option<&str> {
+        self.operator_image.as_deref()
+    }
+
+    /// Messages for the user: tags that are pinned at several digests and, after creating, missing platforms.
+    pub fn warnings(&self) -> Vec<String> {
+        let mut tags = BTreeMap::<_, BTreeSet<_>>::new();
+        let images = self
+            .images
+            .iter()
+            .filter_map(|image| parse_reference(&image.reference).ok());
+        for image in images.filter(|image| !image.tag.is_empty()) {
+            tags.entry(image.to_string())
+                .or_default()
+                .insert(image.digest);
+        }
+        let shared = tags.iter().filter(|(_, digests)| digests.len() > 1).map(|(tag, digests)| {
+            format!("image {tag} is pinned at {} different digests, but a node that pulls the tag gets only one; run the operator with --pin-images", digests.len())
+        });
+        self.notes.iter().cloned().chain(shared).collect()
     }
 
     /// The locations of the package trees.

@@ -7,7 +7,6 @@ use futures::{StreamExt, TryStreamExt, stream};
 use jiff::Timestamp;
 use kubepkg_api::{Digest, PackageName};
 use kubepkg_source::{Charts, Failure, FetchError, Remote};
-use oci_spec::image::ANNOTATION_REF_NAME;
 use serde_json::json;
 use tokio::io::{AsyncSeekExt, BufWriter};
 
@@ -33,6 +32,7 @@ pub struct BundleWriter<'a> {
     members: Vec<Member>,
     platforms: Vec<Platform>,
     earlier: Vec<Bundle>,
+    operator_image: Option<String>,
 }
 
 impl<'a> BundleWriter<'a> {
@@ -45,6 +45,7 @@ impl<'a> BundleWriter<'a> {
             members,
             platforms: Vec::new(),
             earlier: Vec::new(),
+            operator_image: None,
         }
     }
 
@@ -59,6 +60,13 @@ impl<'a> BundleWriter<'a> {
     #[must_use]
     pub fn since(mut self, earlier: Bundle) -> Self {
         self.earlier.push(earlier);
+        self
+    }
+
+    /// Includes the operator's image, given as `REGISTRY/PATH[:TAG][@DIGEST]`.
+    #[must_use]
+    pub fn operator_image(mut self, image: Option<String>) -> Self {
+        self.operator_image = image;
         self
     }
 
@@ -79,10 +87,19 @@ impl<'a> BundleWriter<'a> {
         for member in &mut self.members {
             pin_images(remote, &mut member.unpinned_images).await?;
         }
-        let mut contents = Contents::of(&self.members, created)?;
+        pin_images(remote, self.operator_image.as_mut_slice()).await?;
+        let mut contents = Contents::of(&self.members, self.operator_image.as_ref(), created)?;
         let graphs = Store::Registry(remote)
             .graphs(contents.references(), &self.platforms)
             .await?;
+        let trees = contents.trees().len();
+        for graph in graphs.iter().skip(trees) {
+            for platform in graph.missing_platforms(remote, &self.platforms).await? {
+                contents
+                    .notes
+                    .push(format!("image {} has nothing for {platform}", graph.name));
+            }
+        }
         contents.omitted = self.delivered().await?;
         contents
             .omitted
@@ -179,18 +196,9 @@ async fn add_charts(
 
 /// Adds the manifests, and the two files that make `oci/` an image layout for other tools.
 fn add_manifests(file: &mut ArchiveWriter<'_>, graphs: &[Graph]) -> Result<(), FileError> {
-    let roots = graphs.iter().filter_map(|graph| {
-        let root = graph.manifests.first()?;
-        Some(json!({
-            "mediaType": root.media_type(),
-            "digest": root.digest(),
-            "size": root.bytes().len(),
-            "annotations": { ANNOTATION_REF_NAME: graph.name },
-        }))
-    });
-    let index = json!({ "schemaVersion": 2, "manifests": roots.collect::<Vec<_>>() });
-    file.add(archive::OCI_MARKER, br#"{"imageLayoutVersion":"1.0.0"}"#)?;
-    file.add(archive::OCI_INDEX, index.to_string().as_bytes())?;
+    for (name, document) in graph::layout(graphs) {
+        file.add(name, document.to_string().as_bytes())?;
+    }
     let manifests: BTreeMap<_, _> = graphs
         .iter()
         .flat_map(Graph::all_manifests)

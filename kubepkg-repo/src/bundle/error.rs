@@ -59,6 +59,18 @@ pub enum BundleError {
         /// The place in the mirror.
         target: String,
     },
+    /// The place for a repository holds one that the trusted keys did not sign.
+    #[error("{0} holds a repository of another publisher: the given keys did not sign it")]
+    Foreign(String),
+    /// The repository that an earlier import left at this place is unreadable, or its root is newer or different.
+    #[error("cannot replace the repository at {0}")]
+    Replace(String, #[source] Box<LoadError>),
+    /// The repository could not be written to this place in the mirror.
+    #[error("failed to push the repository to {0}")]
+    Push(String, #[source] crate::transport::TransportError),
+    /// Nothing vouches for this operator image.
+    #[error("no signature covers the operator image {0}, and no matching digest was given")]
+    OperatorImage(String),
     /// The mirror refuses the named image because some of its platforms were left out.
     #[error("the mirror refused image {0}, of which the bundle has only some platforms")]
     PartialImage(String, #[source] Box<FetchError>),
@@ -74,7 +86,7 @@ impl BundleError {
     /// What to do about it.
     pub fn hint(&self) -> Option<&'static str> {
         Some(match self {
-            Self::Repository(_, error) => match **error {
+            Self::Repository(_, error) | Self::Replace(_, error) => match **error {
                 LoadError::IndexRollback { .. } | LoadError::RootRollback { .. } => {
                     "a newer bundle was already imported; create this one again from the current repository"
                 }
@@ -85,6 +97,12 @@ impl BundleError {
             }
             Self::Unpinned(_) => {
                 "pin the image in the package, or pass --allow-unpinned-images if you trust the bundle's origin"
+            }
+            Self::Foreign(_) => {
+                "import it under another name with --rename OLD=NEW; if the publisher changed keys, give the old one too"
+            }
+            Self::OperatorImage(_) => {
+                "pass --operator-digest with the digest that `bundle create` printed"
             }
             Self::NotMirrored(..) => {
                 "import the earlier bundle first, or create this one without --since"

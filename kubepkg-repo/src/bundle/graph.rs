@@ -6,10 +6,12 @@ use std::str::FromStr;
 use futures::{StreamExt, TryStreamExt, stream};
 use kubepkg_api::Digest;
 use kubepkg_source::{Manifest, OciReference, Remote};
-use oci_spec::image::{Descriptor, ImageManifest};
+use kubepkg_syntax::ImageRef;
+use oci_spec::image::{ANNOTATION_REF_NAME, Descriptor, ImageManifest};
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
-use super::archive::{Archive, blob_entry};
+use super::archive::{Archive, OCI_INDEX, OCI_MARKER, blob_entry};
 use super::error::{BundleError, invalid};
 use super::transfer::PARALLEL;
 
@@ -107,7 +109,18 @@ impl Store<'_> {
     }
 }
 
+/// Parses a reference as its client does: a node applies Docker Hub's aliases to an image.
 pub(super) fn parse_reference(text: &str) -> Result<OciReference, BundleError> {
+    let written = parse_as_written(text)?;
+    if matches!(written.registry.as_str(), "docker.io" | "index.docker.io")
+        && !text.starts_with("oci://")
+    {
+        return parse_as_written(&ImageRef::split(text).qualified());
+    }
+    Ok(written)
+}
+
+pub(super) fn parse_as_written(text: &str) -> Result<OciReference, BundleError> {
     // The registry becomes a directory name in the node configuration.
     match OciReference::parse(text) {
         Ok(reference) if !reference.registry.starts_with('.') => Ok(reference),
@@ -202,6 +215,36 @@ impl Graph {
         Ok(())
     }
 
+    /// The requested platforms that this image has nothing for.
+    pub(super) async fn missing_platforms<'a>(
+        &self,
+        remote: &Remote,
+        platforms: &'a [Platform],
+    ) -> Result<Vec<&'a str>, BundleError> {
+        let indexes = self.manifests.iter().filter_map(Manifest::index);
+        let mut offered: Vec<_> = indexes
+            .flat_map(|index| index.manifests().clone())
+            .collect();
+        if let [only] = self.manifests.as_slice()
+            && let Some(image) = only.image().filter(|_| !platforms.is_empty())
+        {
+            let mut config = image.config().clone();
+            let blob = Box::pin(remote.blob(
+                &self.reference,
+                &self.digest_of(&config)?,
+                MAX_MANIFEST_BYTES,
+            ))
+            .await?;
+            // An image's configuration names its platform with the same fields as a descriptor.
+            config.set_platform(serde_json::from_slice(blob.bytes()).ok());
+            offered.push(config);
+        }
+        let missing = platforms
+            .iter()
+            .filter(|platform| !offered.iter().any(|child| platform.matches(child)));
+        Ok(missing.map(Platform::as_str).collect())
+    }
+
     fn digest_of(&self, descriptor: &Descriptor) -> Result<Digest, BundleError> {
         Digest::new(descriptor.digest().as_ref()).map_err(|error| invalid(&self.name, error))
     }
@@ -209,6 +252,26 @@ impl Graph {
     pub(super) fn all_manifests(&self) -> impl Iterator<Item = &Manifest> {
         self.manifests.iter().chain(&self.other_platforms)
     }
+}
+
+/// The two files that make `oci/` an image layout for other tools.
+pub(super) fn layout(graphs: &[Graph]) -> [(&'static str, Value); 2] {
+    let roots = graphs.iter().filter_map(|graph| {
+        let root = graph.manifests.first()?;
+        Some(json!({
+            "mediaType": root.media_type(),
+            "digest": root.digest(),
+            "size": root.bytes().len(),
+            "annotations": { ANNOTATION_REF_NAME: graph.name },
+        }))
+    });
+    [
+        (OCI_MARKER, json!({ "imageLayoutVersion": "1.0.0" })),
+        (
+            OCI_INDEX,
+            json!({ "schemaVersion": 2, "manifests": roots.collect::<Vec<_>>() }),
+        ),
+    ]
 }
 
 /// A layer or configuration, however many images share it.

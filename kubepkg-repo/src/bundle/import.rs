@@ -1,9 +1,9 @@
-//! Copies a verified bundle into a mirror and a site directory.
+//! Copies a verified bundle's artifacts into a mirror.
 //!
 //! Blobs go before the manifests that refer to them, and nothing is deleted. So the mirror is usable at every
 //! moment, and running an interrupted import again finishes it.
 
-use std::path::Path;
+use std::collections::BTreeMap;
 
 use futures::{StreamExt, TryStreamExt, stream};
 use kubepkg_api::{ChartRef, Digest};
@@ -13,12 +13,12 @@ use tokio::io::AsyncSeekExt;
 use super::archive::{self, Section};
 use super::chart;
 use super::error::BundleError;
-use super::graph::{self, Blob, Graph};
+use super::graph::{self, Blob};
 use super::mirror::Mirror;
-use super::sbom::sbom;
+use super::tags::{move_tag, push_manifests};
 use super::transfer::{Counted, PARALLEL, Progress, in_parallel};
 use super::verify::Verified;
-use crate::file::{self, FileError};
+use crate::file::FileError;
 
 impl Verified {
     /// Pushes the charts, trees and images to a mirror with their digests unchanged, skipping what it has.
@@ -31,6 +31,18 @@ impl Verified {
         mirror: &Mirror,
         progress: &Progress,
     ) -> Result<(), BundleError> {
+        self.push_artifacts(charts, mirror, progress)
+            .await
+            .map(drop)
+    }
+
+    /// Returns warnings about tags.
+    pub(super) async fn push_artifacts(
+        &self,
+        charts: &Charts,
+        mirror: &Mirror,
+        progress: &Progress,
+    ) -> Result<Vec<String>, BundleError> {
         let remote = charts.remote();
         mirror.check_collisions(self.contents())?;
         let absent = all(self
@@ -66,40 +78,18 @@ impl Verified {
             .map(|chart| self.push_chart(charts, mirror, chart))
             .collect())
         .await?;
-        Ok(())
-    }
-
-    /// Writes each repository's verified files to `SITE/REPOSITORY/`, and an SBOM made from the verified specs.
-    /// Call it after [`Verified::push`], since clusters act on the new index.
-    ///
-    /// # Errors
-    /// A file cannot be written. None is replaced until all are on disk.
-    pub fn write_site(&self, site: &Path) -> Result<(), BundleError> {
-        let mut files = vec![(
-            site.join(archive::SBOM),
-            sbom(None, &self.members, None)?.into(),
-        )];
-        for repository in self.repositories() {
-            // In reverse order of name, the chain comes before root.yaml and the index comes last.
-            let published = repository.published_files().into_iter().rev();
-            files.extend(
-                published.map(|(name, bytes)| (site.join(repository.name()).join(name), bytes)),
-            );
+        // Of several images with one tag, the same one gets it in every import.
+        let mut tags = BTreeMap::new();
+        for graph in &self.graphs {
+            let image = mirror.reference(&graph.name)?;
+            if let Some(root) = graph.manifests.first().filter(|_| !image.tag.is_empty()) {
+                tags.entry(image.to_string()).or_insert((image, root));
+            }
         }
-        Ok(file::write_all(&files)?)
-    }
-
-    /// Writes containerd and Talos settings that send pulls from the images' registries to the mirror.
-    ///
-    /// # Errors
-    /// A file cannot be written.
-    pub fn write_node_config(
-        &self,
-        directory: &Path,
-        mirror: &Mirror,
-        plain_http: bool,
-    ) -> Result<(), BundleError> {
-        mirror.write_node_config(directory, self.contents(), plain_http)
+        let moves = tags
+            .into_values()
+            .map(|(image, root)| move_tag(remote, image, root));
+        Ok(all(moves.collect()).await?.into_iter().flatten().collect())
     }
 
     async fn plan(
@@ -186,39 +176,6 @@ async fn if_absent<'a>(
         second: "different content from an earlier import".to_owned(),
         target: target.to_string(),
     })
-}
-
-async fn push_manifests(
-    remote: &Remote,
-    mirror: &Mirror,
-    graph: &Graph,
-) -> Result<(), BundleError> {
-    let tagged = mirror.reference(&graph.name)?;
-    for (at, manifest) in graph.manifests.iter().enumerate().rev() {
-        let target = if at == 0 {
-            tagged.clone()
-        } else {
-            tagged.clone().with_digest(manifest.digest())
-        };
-        let put = || Box::pin(remote.put_manifest(&target, manifest));
-        match put().await {
-            Err(error)
-                if !error.is_transient()
-                    && manifest.index().is_some()
-                    && !graph.other_platforms.is_empty() =>
-            {
-                // Distribution 2 accepts an index only if it has every listed manifest, but a plain blob counts.
-                for other in &graph.other_platforms {
-                    Box::pin(remote.put_blob(&target, other.bytes().clone())).await?;
-                }
-                put().await.map_err(|error| {
-                    BundleError::PartialImage(graph.name.clone(), Box::new(error))
-                })?;
-            }
-            result => result?,
-        }
-    }
-    Ok(())
 }
 
 enum Origin {

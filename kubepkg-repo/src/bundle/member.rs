@@ -40,6 +40,16 @@ impl Member {
         self
     }
 
+    /// The package name.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// The images that the package pins.
+    pub fn pinned_images(&self) -> &[String] {
+        &self.spec.images
+    }
+
     /// The variants that are included.
     pub fn variants(&self) -> impl Iterator<Item = &Variant> {
         self.spec.variants.iter().filter(|variant| {

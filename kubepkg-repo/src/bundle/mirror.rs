@@ -1,25 +1,24 @@
-//! Where artifacts go in a mirror registry, and the node settings that send image pulls there.
+//! Where artifacts go in a mirror registry.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
-use std::path::Path;
 use std::str::FromStr;
 
 use kubepkg_api::ChartRef;
 use kubepkg_source::{ChartLocation, OciReference, mirrored, mirrored_reference};
-use serde_json::json;
 
 use super::contents::Contents;
 use super::error::{BundleError, invalid};
 use super::graph::parse_reference;
-use super::trust::read_existing;
-use crate::file;
-use crate::signature::to_yaml;
 use crate::transport::redact_url;
 
 /// A registry path, `oci://HOST[/PATH]`, under which each origin has its own path. The scheme is optional.
 #[derive(Clone, Debug)]
-pub struct Mirror(ChartLocation);
+pub struct Mirror {
+    location: ChartLocation,
+    /// PEM certificates.
+    pub(super) authorities: String,
+}
 
 impl FromStr for Mirror {
     type Err = BundleError;
@@ -31,7 +30,10 @@ impl FromStr for Mirror {
             format!("oci://{text}")
         };
         match ChartLocation::parse(&url) {
-            Ok(location @ ChartLocation::Oci(_)) => Ok(Self(location)),
+            Ok(location @ ChartLocation::Oci(_)) => Ok(Self {
+                location,
+                authorities: String::new(),
+            }),
             _ => Err(invalid(redact_url(&url), "expected oci://HOST[/PATH]")),
         }
     }
@@ -39,14 +41,39 @@ impl FromStr for Mirror {
 
 impl fmt::Display for Mirror {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
+        self.location.fmt(f)
     }
 }
 
 impl Mirror {
-    fn location(&self, origin: &str) -> Result<ChartLocation, BundleError> {
+    /// Names the certificate authorities that nodes must trust for the mirror. Anything else in `pem`, such as a
+    /// private key, is left out.
+    #[must_use]
+    pub fn with_authorities(mut self, pem: &[u8]) -> Self {
+        let mut blocks = pem::parse_many(pem).unwrap_or_default();
+        blocks.retain(|block| block.tag() == "CERTIFICATE");
+        let config = pem::EncodeConfig::new().set_line_ending(pem::LineEnding::LF);
+        self.authorities = pem::encode_many_config(&blocks, config);
+        self
+    }
+
+    /// The name under which nodes pull an image from the mirror.
+    ///
+    /// # Errors
+    /// The image is not `REGISTRY/PATH[:TAG][@DIGEST]`.
+    pub fn image(&self, origin: &str) -> Result<String, BundleError> {
+        let image = self.reference(origin)?;
+        let has_both = !image.tag.is_empty() && !image.digest.is_empty();
+        Ok(if has_both {
+            format!("{image}@{}", image.digest)
+        } else {
+            image.to_string()
+        })
+    }
+
+    pub(super) fn location(&self, origin: &str) -> Result<ChartLocation, BundleError> {
         ChartLocation::parse(origin)
-            .and_then(|origin| mirrored(&self.0, &origin))
+            .and_then(|origin| mirrored(&self.location, &origin))
             .map_err(|error| invalid(origin, error))
     }
 
@@ -62,7 +89,7 @@ impl Mirror {
     }
 
     pub(super) fn reference(&self, origin: &str) -> Result<OciReference, BundleError> {
-        mirrored_reference(&self.0, &parse_reference(origin)?)
+        mirrored_reference(&self.location, &parse_reference(origin)?)
             .map_err(|error| invalid(origin, error))
     }
 
@@ -117,46 +144,5 @@ impl Mirror {
             }
         }
         Ok(())
-    }
-
-    pub(super) fn write_node_config(
-        &self,
-        directory: &Path,
-        contents: &Contents,
-        plain_http: bool,
-    ) -> Result<(), BundleError> {
-        let registries = contents
-            .images
-            .iter()
-            .map(|image| parse_reference(&image.reference).map(|image| image.registry));
-        let talos_path = directory.join("talos-registries.yaml");
-        // The registries of earlier imports stay.
-        let mut talos = read_existing(&talos_path, kubepkg_yaml::read_values)?.unwrap_or_default();
-        let mut files = Vec::new();
-        for registry in registries.collect::<Result<BTreeSet<_>, _>>()? {
-            let target =
-                parse_reference(&self.location(&format!("oci://{registry}"))?.to_string())?;
-            let scheme = if plain_http { "http" } else { "https" };
-            let endpoint = format!("{scheme}://{}/v2/{}", target.registry, target.repository);
-            let server = if registry == "docker.io" {
-                "registry-1.docker.io"
-            } else {
-                &registry
-            };
-            let hosts = format!(
-                "server = \"https://{server}\"\n\n[host.\"{endpoint}\"]\n  capabilities = [\"pull\", \"resolve\"]\n  override_path = true\n"
-            );
-            files.push((
-                directory.join(format!("containerd/certs.d/{registry}/hosts.toml")),
-                hosts,
-            ));
-            let machine = json!({ "registries": { "mirrors": { registry: { "endpoints": [endpoint], "overridePath": true } } } });
-            kubepkg_yaml::merge(
-                &mut talos,
-                [("machine".to_owned(), machine)].into_iter().collect(),
-            );
-        }
-        files.push((talos_path, to_yaml(&talos.into())));
-        Ok(file::write_all(&files)?)
     }
 }

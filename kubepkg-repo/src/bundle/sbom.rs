@@ -7,7 +7,7 @@ use kubepkg_api::{ChartRef, Digest, Variant};
 use serde_json::{Value, json};
 
 use super::error::BundleError;
-use super::graph::parse_reference;
+use super::graph::parse_as_written;
 use super::member::Member;
 
 /// The namespace for ISO object identifiers in RFC 9562.
@@ -131,7 +131,7 @@ fn chart(chart: &ChartRef) -> (String, Value) {
 }
 
 fn tree(url: &str) -> Result<(String, Value), BundleError> {
-    let tree = parse_reference(url)?;
+    let tree = parse_as_written(url)?;
     let name = format!("{}/{}", tree.registry, tree.repository);
     Ok((
         format!("tree:{url}"),
@@ -140,7 +140,7 @@ fn tree(url: &str) -> Result<(String, Value), BundleError> {
 }
 
 fn image(reference: &str) -> Result<Value, BundleError> {
-    let image = parse_reference(reference)?;
+    let image = parse_as_written(reference)?;
     let name = format!("{}/{}", image.registry, image.repository);
     let escape = |text: &str| text.replace(':', "%3A").replace('/', "%2F");
     let last = name.rsplit('/').next().unwrap_or_default();

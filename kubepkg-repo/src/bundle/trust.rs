@@ -5,27 +5,28 @@ use std::path::{Path, PathBuf};
 
 use async_trait::async_trait;
 use jiff::Timestamp;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use kubepkg_api::v1::{Repository, RepositorySpec, RepositoryStatus};
-use kubepkg_api::{ApiGroup, Kind};
+use kubepkg_api::v1::{Repository, RepositorySpec};
+use kubepkg_api::{ApiGroup, Digest, Kind, PackageName};
 
 use super::archive::{Archive, repository_entry};
 use super::error::{BundleError, invalid};
+use super::imported::check_successor;
 use crate::accepted::Accepted;
 use crate::admission::Admission;
-use crate::download::{INDEX_FILE, ROOT_FILE};
+use crate::download::INDEX_FILE;
 use crate::file;
-use crate::index::{Index, MAX_INDEX};
+use crate::index::MAX_INDEX;
 use crate::load::accept;
-use crate::root::Root;
-use crate::transport::{Response, Transport, TransportError};
+use crate::transport::{FileSet, Response, Transport, TransportError};
 
 /// The keys and rules that a bundle is verified against.
 #[derive(Clone, Debug)]
 pub struct ImportPolicy {
     default_trust: RepositorySpec,
     repositories: BTreeMap<String, Repository>,
-    site: Option<PathBuf>,
+    pub(super) site: Option<PathBuf>,
+    renames: BTreeMap<String, PackageName>,
+    pub(super) operator_digest: Option<Digest>,
     pub(super) admission: Admission,
     pub(super) allow_unpinned_images: bool,
 }
@@ -37,6 +38,8 @@ impl ImportPolicy {
             default_trust: trust,
             repositories: BTreeMap::new(),
             site: None,
+            renames: BTreeMap::new(),
+            operator_digest: None,
             admission,
             allow_unpinned_images: false,
         }
@@ -79,7 +82,7 @@ impl ImportPolicy {
         Ok(self)
     }
 
-    /// Refuses an index or root older than the one that an earlier import wrote to this directory.
+    /// Refuses a repository that is older than the one in this directory, or has another publisher.
     #[must_use]
     pub fn with_site(mut self, site: &Path) -> Self {
         self.site = Some(site.to_owned());
@@ -93,6 +96,46 @@ impl ImportPolicy {
         self
     }
 
+    /// Accepts the operator's image if it has this digest.
+    #[must_use]
+    pub fn with_operator_digest(mut self, digest: Digest) -> Self {
+        self.operator_digest = Some(digest);
+        self
+    }
+
+    /// Stores one of the bundle's repositories under another name, in the mirror and in the site.
+    #[must_use]
+    pub fn renaming(mut self, name: &str, new: PackageName) -> Self {
+        self.renames.insert(name.to_owned(), new);
+        self
+    }
+
+    pub(super) fn stored_name<'a>(&'a self, name: &'a str) -> &'a str {
+        self.renames.get(name).map_or(name, PackageName::as_str)
+    }
+
+    /// Fails if a renamed repository is not among `names`, or two of them would share a place.
+    pub(super) fn check_renames(&self, names: &[&str]) -> Result<(), BundleError> {
+        for (old, new) in &self.renames {
+            if !names.contains(&old.as_str()) {
+                return Err(invalid(
+                    format!("repository {old:?}"),
+                    "is not in the bundle",
+                ));
+            }
+            if names
+                .iter()
+                .any(|name| name != old && self.stored_name(name) == new.as_str())
+            {
+                return Err(invalid(
+                    format!("repository {new}"),
+                    "would be imported twice",
+                ));
+            }
+        }
+        Ok(())
+    }
+
     /// Runs the operator's checks on one repository of the bundle.
     pub(super) async fn accept(
         &self,
@@ -100,36 +143,27 @@ impl ImportPolicy {
         name: &str,
         now: Timestamp,
     ) -> Result<Accepted, BundleError> {
-        let named = self.repositories.get(name).cloned();
+        let stored = self.stored_name(name);
+        let named = self.repositories.get(stored).cloned();
         let mut repository = named.unwrap_or_else(|| {
             Repository::new(&ApiGroup::default(), name, self.default_trust.clone())
         });
+        repository.metadata.name = Some(name.to_owned());
         repository.spec.url = repository_entry(name, INDEX_FILE);
         let status = repository.status.get_or_insert_default();
         // The site needs the whole chain, so all of it is verified.
         status.root.clear();
+        let url = repository.spec.url.clone();
+        let accepted = accept(archive, &url, &self.admission, &mut repository, None, now).await;
+        let accepted =
+            accepted.map_err(|error| BundleError::Repository(name.to_owned(), Box::new(error)))?;
         if let Some(site) = &self.site {
-            note_imported(status, &site.join(name))?;
+            let directory = site.join(stored);
+            let earlier = FileSet::read(&directory.join(INDEX_FILE))?;
+            check_successor(&accepted, &earlier, &directory.display().to_string(), now).await?;
         }
-        let accepted = accept(archive, &self.admission, &mut repository, None, now).await;
-        accepted.map_err(|error| BundleError::Repository(name.to_owned(), Box::new(error)))
+        Ok(accepted)
     }
-}
-
-fn note_imported(status: &mut RepositoryStatus, directory: &Path) -> Result<(), BundleError> {
-    if let Some(index) = read_existing(&directory.join(INDEX_FILE), Index::parse)? {
-        status.index_generated = status
-            .index_generated
-            .take()
-            .max(index.generated().map(Time));
-    }
-    if let Some(root) = read_existing(&directory.join(ROOT_FILE), Root::parse)?
-        && root.version() > status.root_version
-    {
-        status.root_version = root.version();
-        status.root_digest = Some(root.digest());
-    }
-    Ok(())
 }
 
 pub(super) fn read_existing<T, E: std::fmt::Display>(

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
+use serde_json::{Value, json};
 
 use super::archive;
 use super::chart;
@@ -11,11 +12,14 @@ use super::error::{BundleError, invalid};
 use super::graph::{self, Graph, Store};
 use super::member::Member;
 use super::open::Bundle;
+use super::sbom::sbom;
 use super::transfer::{Progress, in_parallel};
 use super::trust::ImportPolicy;
 use crate::accepted::Accepted;
 use crate::catalog::Catalog;
 use crate::index::Release;
+
+const MAX_DERIVED: u64 = 64 << 20;
 
 /// A bundle that holds exactly what trusted repositories signed.
 #[derive(Debug)]
@@ -24,6 +28,8 @@ pub struct Verified {
     catalog: Catalog,
     pub(super) members: Vec<Member>,
     pub(super) graphs: Vec<Graph>,
+    pub(super) policy: ImportPolicy,
+    pub(super) verified_at: Timestamp,
 }
 
 impl Bundle {
@@ -37,6 +43,12 @@ impl Bundle {
         now: Timestamp,
         progress: &Progress,
     ) -> Result<Verified, BundleError> {
+        let names = self
+            .contents
+            .repositories
+            .iter()
+            .map(|entry| entry.name.as_str());
+        policy.check_renames(&names.collect::<Vec<_>>())?;
         let mut repositories = BTreeMap::new();
         for entry in &self.contents.repositories {
             let name = entry.name.as_str();
@@ -62,7 +74,11 @@ impl Bundle {
             .map(|entry| self.member(entry, &catalog, policy));
         let members = members.collect::<Result<Vec<_>, _>>()?;
 
-        let expected = Contents::of(&members, self.contents.created)?;
+        let operator_image = self.contents.operator_image.as_ref();
+        if let Some(image) = operator_image {
+            check_operator_image(image, policy)?;
+        }
+        let expected = Contents::of(&members, operator_image, self.contents.created)?;
         compare(&self.contents.artifacts(), &expected.artifacts())?;
         (self.contents.charts, self.contents.images) = (expected.charts, expected.images);
         let graphs = Store::Bundle(&self.archive)
@@ -73,8 +89,11 @@ impl Bundle {
             catalog,
             members,
             graphs,
+            policy: policy.clone(),
+            verified_at: now,
         };
         verified.check_entries()?;
+        verified.check_derived()?;
         verified.check_content(progress).await?;
         Ok(verified)
     }
@@ -142,6 +161,23 @@ impl Bundle {
     }
 }
 
+fn check_operator_image(image: &str, policy: &ImportPolicy) -> Result<(), BundleError> {
+    let is_trusted = match &policy.operator_digest {
+        Some(digest) => graph::parse_reference(image)?.digest == digest.as_str(),
+        None => policy.allow_unpinned_images,
+    };
+    let shown = image.escape_debug().to_string();
+    if !is_trusted {
+        return Err(BundleError::OperatorImage(shown));
+    }
+    // The policy sees it as a package with only this image.
+    let spec = serde_json::from_value(json!({ "version": "0.0.0", "images": [image] }))
+        .map_err(|error| invalid(&shown, error))?;
+    let release = Release::new(&spec).map_err(|problem| invalid(&shown, problem))?;
+    let admitted = policy.admission.admit_release("", "operator", &release);
+    admitted.map_err(|refusal| BundleError::Refused("the operator image".to_owned(), refusal))
+}
+
 fn compare(found: &BTreeSet<String>, expected: &BTreeSet<String>) -> Result<(), BundleError> {
     match (
         found.difference(expected).next(),
@@ -171,7 +207,15 @@ impl Verified {
     }
 
     fn check_entries(&self) -> Result<(), BundleError> {
-        let mut expected = BTreeSet::from([archive::CONTENTS.to_owned()]);
+        let mut expected = BTreeSet::from(
+            [
+                archive::CONTENTS,
+                archive::SBOM,
+                archive::OCI_MARKER,
+                archive::OCI_INDEX,
+            ]
+            .map(str::to_owned),
+        );
         for repository in self.repositories() {
             expected.extend(
                 repository
@@ -189,14 +233,33 @@ impl Verified {
             self.included_blobs()
                 .map(|blob| archive::blob_entry(blob.digest)),
         );
-        // These are for other tools; an import never reads them.
-        let unread = [archive::SBOM, archive::OCI_MARKER, archive::OCI_INDEX];
-        let found = self
-            .bundle
-            .archive
-            .names()
-            .filter(|name| !unread.contains(&name.as_str()));
-        compare(&found.cloned().collect(), &expected)
+        compare(&self.bundle.archive.names().cloned().collect(), &expected)
+    }
+
+    /// Checks the files that only other tools read. They follow from the signed packages.
+    fn check_derived(&self) -> Result<(), BundleError> {
+        let materials: Value =
+            serde_json::from_str(&sbom(None, &self.members, None)?).unwrap_or_default();
+        for (name, expected) in graph::layout(&self.graphs)
+            .into_iter()
+            .chain([(archive::SBOM, materials)])
+        {
+            let mut found: Value =
+                serde_json::from_slice(&self.bundle.archive.read(name, MAX_DERIVED)?)
+                    .unwrap_or_default();
+            // Another version of kubepkg may have written it.
+            let tool = "/metadata/tools/components/0/version";
+            if let (Some(theirs), Some(ours)) = (found.pointer_mut(tool), expected.pointer(tool)) {
+                theirs.clone_from(ours);
+            }
+            if found != expected {
+                return Err(invalid(
+                    name,
+                    "was altered: it does not describe the bundle's packages",
+                ));
+            }
+        }
+        Ok(())
     }
 
     async fn check_content(&self, progress: &Progress) -> Result<(), BundleError> {

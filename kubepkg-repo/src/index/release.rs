@@ -21,8 +21,9 @@ pub struct Release {
     /// The spec as JSON, which is a fraction of the decoded size. Most versions are never looked at again.
     json: Box<str>,
     spec: OnceLock<Arc<PackageSourceSpec>>,
-    /// Signatures by delegated keys. They are not checked, but merging keeps them.
-    signatures: Option<Box<Value>>,
+    /// Signatures by delegated keys. They are checked only if the root delegates the package.
+    pub(crate) signatures: Option<Box<Value>>,
+    pub(crate) yanked: bool,
 }
 
 impl Release {
@@ -34,6 +35,7 @@ impl Release {
             digest: spec_digest(spec).map_err(|error| error.to_string())?.into(),
             spec: &serde_json::value::to_raw_value(spec).map_err(|error| error.to_string())?,
             signatures: None,
+            yanked: false,
         };
         entry
             .check()
@@ -53,6 +55,24 @@ impl Release {
     /// The digest of the spec.
     pub fn digest(&self) -> &Digest {
         &self.digest
+    }
+
+    /// Whether its publisher withdrew it. Only a pin selects it then.
+    pub fn is_yanked(&self) -> bool {
+        self.yanked
+    }
+
+    /// Whether a constraint that matches it may select it: it is not yanked, or the constraint names its exact version.
+    pub fn is_selectable_by(&self, constraint: &str) -> bool {
+        let is_exact = |part: &str| {
+            Version::parse_published(part.trim().trim_start_matches('=').trim_start())
+                .is_ok_and(|pin| pin == self.version)
+        };
+        !self.yanked
+            || constraint
+                .split("||")
+                .flat_map(|any| any.split(','))
+                .any(is_exact)
     }
 
     /// The spec's `provides`, without decoding the spec.
@@ -82,6 +102,9 @@ impl Release {
         if self.build != 0 {
             entry["build"] = self.build.into();
         }
+        if self.yanked {
+            entry["yanked"] = true.into();
+        }
         if let Some(signatures) = &self.signatures {
             entry["signatures"] = Value::clone(signatures);
         }
@@ -105,6 +128,8 @@ pub(super) struct Entry<'a> {
     digest: String,
     #[serde(borrow)]
     spec: &'a RawValue,
+    #[serde(default)]
+    yanked: bool,
     signatures: Option<Box<Value>>,
 }
 
@@ -154,6 +179,7 @@ impl Entry<'_> {
             json: self.spec.get().into(),
             spec: OnceLock::new(),
             signatures: self.signatures.clone(),
+            yanked: self.yanked,
         })
     }
 

@@ -1,6 +1,6 @@
 //! Reads manifests and blobs, and checks them against their digests.
 
-use http::header::{ACCEPT, RANGE};
+use http::header::{ACCEPT, CACHE_CONTROL, RANGE};
 use http::{Method, StatusCode};
 use kubepkg_api::Digest;
 use reqwest::Response;
@@ -79,7 +79,12 @@ impl Session<'_> {
         url: &Url,
     ) -> Result<Option<Response>, Failure> {
         let response = self.send(method, url, ContentKind::Document, |request| {
-            request.header(ACCEPT, MANIFESTS.join(", "))
+            let request = request.header(ACCEPT, MANIFESTS.join(", "));
+            if url.path().contains("/manifests/sha256:") {
+                request
+            } else {
+                request.header(CACHE_CONTROL, "no-cache")
+            }
         });
         self.found(response.await?, url).await
     }

@@ -29,6 +29,8 @@ use crate::reference::OciReference;
 use crate::retry::attempts;
 
 const BLOB_TYPE: &str = "application/octet-stream";
+/// Chunks that are refused for their size, or break off, are halved down to this.
+const MIN_CHUNK_BYTES: u64 = 256 << 10;
 
 /// Bytes with a media type.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -187,21 +189,30 @@ impl Session<'_> {
                 return Ok(false);
             }
         }
+        let chunk = self.limits().upload_chunk_bytes.max(1);
+        if blob.size > chunk {
+            return self.upload_in_chunks(blob).await;
+        }
         let Begun::At(place) = self.begin(&[]).await? else {
             return Ok(true);
         };
-        let chunk = self.limits().upload_chunk_bytes.max(1);
-        if blob.size <= chunk {
-            let content = blob.read(0, blob.size).await.map_err(Failure::Io)?;
-            self.complete(place, &blob.digest, &content).await?;
-        } else {
+        let content = blob.read(0, blob.size).await.map_err(Failure::Io)?;
+        match self.complete(place, &blob.digest, &content).await {
+            Err(failure) if is_too_large(&failure) => self.upload_in_chunks(blob).await,
+            outcome => outcome.map(|()| true),
+        }
+    }
+
+    async fn upload_in_chunks(&self, blob: &Upload<impl Content>) -> Result<bool, Failure> {
+        if let Begun::At(place) = self.begin(&[]).await? {
+            let chunk = self.limits().upload_chunk_bytes.max(1);
             let place = self.send_chunks(place, blob, chunk).await?;
             self.complete(place, &blob.digest, &Bytes::new()).await?;
         }
         Ok(true)
     }
 
-    /// Uploads a blob in one streamed request, which every registry accepts; whether it had to be sent.
+    /// Uploads a blob in one streamed request, which is fastest, or else in chunks; whether it had to be sent.
     pub(crate) async fn stream(
         &self,
         blob: &Upload<impl Content>,
@@ -210,6 +221,24 @@ impl Session<'_> {
         if self.has_blob(&blob.digest).await? {
             return Ok(false);
         }
+        let Err(failure) = self.stream_once(blob, net).await else {
+            return Ok(true);
+        };
+        match failure.bare() {
+            // The token expired on the way. Unlike a stream, a chunk can be repeated with a new one.
+            Failure::Refused { status, .. } if *status == StatusCode::UNAUTHORIZED => {
+                Box::pin(self.upload_in_chunks(blob)).await
+            }
+            _ if is_too_large(&failure) => Box::pin(self.upload_in_chunks(blob)).await,
+            // The link drops, or a proxy hangs up on large bodies. Not every registry accepts chunks.
+            Failure::Interrupted { .. } if blob.size > MIN_CHUNK_BYTES => {
+                Box::pin(self.upload_in_chunks(blob)).await.or(Err(failure))
+            }
+            _ => Err(failure),
+        }
+    }
+
+    async fn stream_once(&self, blob: &Upload<impl Content>, net: &Net) -> Result<bool, Failure> {
         let Begun::At(mut place) = self.begin(&[]).await? else {
             return Ok(true);
         };
@@ -235,10 +264,22 @@ impl Session<'_> {
     }
 
     pub(crate) async fn mount(&self, digest: &Digest, from: &str) -> Result<bool, Failure> {
-        let begun = self
+        match self
             .begin(&[("mount", digest.as_str()), ("from", from)])
-            .await?;
-        Ok(matches!(begun, Begun::Done))
+            .await
+        {
+            Ok(begun) => Ok(matches!(begun, Begun::Done)),
+            // The specification says 202, but registries decline with all kinds of errors. An upload shows a real one.
+            Err(failure)
+                if matches!(
+                    failure.bare(),
+                    Failure::Refused { .. } | Failure::Status { .. }
+                ) =>
+            {
+                Ok(false)
+            }
+            Err(failure) => Err(failure),
+        }
     }
 
     /// Begins an upload, or mounts a blob.
@@ -262,7 +303,7 @@ impl Session<'_> {
         &self,
         mut place: Url,
         blob: &Upload<impl Content>,
-        chunk: u64,
+        mut chunk: u64,
     ) -> Result<Url, Failure> {
         let mut sent = 0;
         let mut broken = 0;
@@ -279,7 +320,7 @@ impl Session<'_> {
                     if response.headers().contains_key(LOCATION) {
                         place = location(&response, &place)?;
                     }
-                    sent = end;
+                    (sent, broken) = (end, 0);
                     continue;
                 }
                 Ok(response) if response.status() == StatusCode::RANGE_NOT_SATISFIABLE => {
@@ -287,6 +328,10 @@ impl Session<'_> {
                 }
                 Ok(response) => {
                     let failure = self.unexpected(response, &place).await;
+                    if is_too_large(&failure) && end - sent > MIN_CHUNK_BYTES {
+                        chunk = (end - sent).div_ceil(2);
+                        continue;
+                    }
                     if !failure.is_transient() {
                         return Err(failure);
                     }
@@ -295,7 +340,11 @@ impl Session<'_> {
                 Err(failure) if failure.is_transient() => failure,
                 Err(failure) => return Err(failure),
             };
-            broken += 1;
+            if matches!(failure, Failure::Interrupted { .. }) && end - sent > MIN_CHUNK_BYTES {
+                chunk = (end - sent).div_ceil(2);
+            } else {
+                broken += 1;
+            }
             if broken >= self.registry.limits.retry.attempts {
                 return Err(failure);
             }
@@ -384,6 +433,10 @@ impl Session<'_> {
             },
         }
     }
+}
+
+fn is_too_large(failure: &Failure) -> bool {
+    matches!(failure.bare(), Failure::Status { status, .. } if *status == StatusCode::PAYLOAD_TOO_LARGE)
 }
 
 /// Where an answer leads, relative to the request.

@@ -19,6 +19,8 @@ const KEPT_TOKENS: usize = 256;
 
 /// A registry and a repository in it.
 pub(super) type RepositoryKey = (String, String);
+/// A repository, and whether the token may write to it. A reader's token must never replace a writer's.
+pub(super) type TokenKey = (RepositoryKey, bool);
 /// A credential and the `Authorization` value that it earned.
 type Grant = (Option<Credential>, String);
 
@@ -31,7 +33,7 @@ pub(crate) struct OciRegistry {
     /// Registries on loopback that turned out to use TLS.
     local_tls: Mutex<BTreeSet<String>>,
     /// `Authorization` values by registry and repository, with the credential they are good for.
-    tokens: Mutex<BTreeMap<RepositoryKey, Grant>>,
+    tokens: Mutex<BTreeMap<TokenKey, Grant>>,
 }
 
 impl OciRegistry {
@@ -100,22 +102,13 @@ impl OciRegistry {
         uses_tls
     }
 
-    pub(super) fn token(
-        &self,
-        key: &RepositoryKey,
-        credential: Option<&Credential>,
-    ) -> Option<String> {
+    pub(super) fn token(&self, key: &TokenKey, credential: Option<&Credential>) -> Option<String> {
         let tokens = self.tokens.lock().unwrap_or_else(PoisonError::into_inner);
         let (good_for, token) = tokens.get(key)?;
         (good_for.as_ref() == credential).then(|| token.clone())
     }
 
-    pub(super) fn keep_token(
-        &self,
-        key: RepositoryKey,
-        credential: Option<Credential>,
-        token: String,
-    ) {
+    pub(super) fn keep_token(&self, key: TokenKey, credential: Option<Credential>, token: String) {
         let mut tokens = self.tokens.lock().unwrap_or_else(PoisonError::into_inner);
         if tokens.len() >= KEPT_TOKENS && !tokens.contains_key(&key) {
             tokens.pop_first();

@@ -1,8 +1,8 @@
 //! Requests to one repository of a registry, with the credentials that it asks for.
 //!
 //! Credentials are sent when the registry challenges: a password to the registry itself (basic), or to the token
-//! service that it names, which must use HTTPS when the registry does. Tokens are kept per registry, repository and
-//! credential, never used for another repository, and never sent to another host: an upload that is to go elsewhere
+//! service that it names, which must use HTTPS when the registry does. Tokens are kept per registry, repository, access
+//! and credential, never used for another repository, and never sent to another host: an upload that is to go elsewhere
 //! goes there without them. Refuses challenges of other kinds.
 
 use bytes::Bytes;
@@ -13,7 +13,7 @@ use reqwest::{RequestBuilder, Response};
 use serde::Deserialize;
 use url::Url;
 
-use super::registry::{OciRegistry, RepositoryKey};
+use super::registry::{OciRegistry, RepositoryKey, TokenKey};
 use crate::challenge::Challenge;
 use crate::credentials::Credential;
 use crate::digest_reader::DigestReader;
@@ -191,7 +191,7 @@ impl Session<'_> {
         if !self.is_own(url) {
             return send(None).await;
         }
-        let kept = registry.token(&self.key, self.login.credential.as_ref());
+        let kept = registry.token(&self.token_key(), self.login.credential.as_ref());
         let mut outcome = send(kept.as_deref()).await;
         if may_expect_tls(&outcome) && registry.detect_tls(url).await {
             outcome = send(kept.as_deref()).await;
@@ -210,7 +210,7 @@ impl Session<'_> {
             StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN
         ) {
             registry.keep_token(
-                self.key.clone(),
+                self.token_key(),
                 self.login.credential.clone(),
                 authorization,
             );
@@ -222,8 +222,12 @@ impl Session<'_> {
     pub(super) fn authorized(&self, request: RequestBuilder, url: &Url) -> RequestBuilder {
         let kept = self
             .registry
-            .token(&self.key, self.login.credential.as_ref());
+            .token(&self.token_key(), self.login.credential.as_ref());
         with_authorization(request, kept.as_deref().filter(|_| self.is_own(url)))
+    }
+
+    fn token_key(&self) -> TokenKey {
+        (self.key.clone(), self.actions == Actions::PullPush)
     }
 
     fn is_own(&self, url: &Url) -> bool {
@@ -298,7 +302,12 @@ impl Session<'_> {
         // A login asks about the registry as a whole, which needs no scope.
         let usual = (!self.key.1.is_empty())
             .then(|| format!("repository:{}:{}", self.key.1, self.actions.text()));
-        let scope = scope.or(usual.as_deref());
+        // A writer's first request only reads, but its token is used for uploads that cannot be repeated.
+        let widened = scope
+            .filter(|scope| self.actions == Actions::PullPush && !scope.contains(' '))
+            .and_then(|scope| scope.strip_suffix(":pull"))
+            .map(|resource| format!("{resource}:pull,push"));
+        let scope = widened.as_deref().or(scope).or(usual.as_deref());
         let call = if let Some(Credential::IdentityToken(token)) = credential {
             let mut form = url::form_urlencoded::Serializer::new(String::new());
             form.append_pair("grant_type", "refresh_token");

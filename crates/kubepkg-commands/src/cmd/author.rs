@@ -3,6 +3,7 @@
 mod build;
 mod check;
 mod init;
+mod publish;
 mod settings;
 mod update;
 
@@ -22,6 +23,8 @@ pub(crate) enum Command {
     Images(check::Images),
     /// Build packages from recipes and publish their charts
     Build(build::Build),
+    /// Build recipes, and add them to a signed repository in a registry
+    Publish(Box<publish::Arguments>),
     /// Publish a directory as a package tree
     Push(build::Push),
     /// Update a recipe, or print the recipe schema
@@ -49,6 +52,7 @@ pub(crate) async fn run(
             Command::Validate(arguments) => arguments.run(extensions, context).await,
             Command::Images(arguments) => arguments.run(extensions, context).await,
             Command::Build(arguments) => arguments.run(extensions, context).await,
+            Command::Publish(arguments) => Box::pin(arguments.run(extensions, context)).await,
             Command::Push(arguments) => arguments.run(context).await,
             Command::Recipe(RecipeCommand::Update(arguments)) => {
                 return arguments.run(extensions, context).await;

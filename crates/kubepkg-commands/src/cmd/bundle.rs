@@ -1,10 +1,11 @@
-//! Commands for air-gapped clusters: bundles and SBOMs.
+//! Commands for air-gapped clusters: bundles, SBOMs and scans.
 
 mod create;
 mod images;
 mod import;
 mod report;
 mod sbom;
+mod scan;
 
 use crate::context::Context;
 use crate::error::CliError;
@@ -18,6 +19,8 @@ pub(crate) enum Command {
     Bundle(BundleCommand),
     /// Write a CycloneDX bill of materials for a set of packages
     Sbom(Box<sbom::Arguments>),
+    /// Count the vulnerabilities in the pinned images of packages, with Trivy
+    Scan(Box<scan::Arguments>),
 }
 
 #[derive(Debug, clap::Subcommand)]
@@ -45,6 +48,7 @@ pub(crate) async fn run(
         Command::Bundle(BundleCommand::Import(arguments)) => {
             import::run(arguments, extensions, context).await?;
         }
+        Command::Scan(arguments) => scan::run(arguments, extensions, context).await?,
         Command::Sbom(arguments) => sbom::run(arguments, extensions, context).await?,
     }
     Ok(Exit::Done)

@@ -1,10 +1,11 @@
 //! Commands for repositories and their trust.
 
+mod delegations;
 mod index;
 mod search;
-mod signing;
 mod subscribe;
 mod trust;
+mod yank;
 
 use std::path::PathBuf;
 
@@ -24,7 +25,7 @@ pub(crate) enum Command {
     Repo(Repo),
     /// Manage a repository's root of trust and signatures
     #[command(subcommand)]
-    Trust(trust::Command),
+    Trust(Box<trust::Command>),
 }
 
 #[derive(Debug, clap::Subcommand)]
@@ -47,6 +48,8 @@ pub(crate) enum Repo {
     },
     /// Build and sign an index of the PackageSources under a directory
     Index(Box<index::Arguments>),
+    /// Withdraw a published version; pins and locks can still install it
+    Yank(Box<yank::Arguments>),
 }
 
 pub(crate) async fn run(
@@ -63,6 +66,9 @@ pub(crate) async fn run(
         Command::Repo(Repo::List) => subscribe::list(context).await?,
         Command::Repo(Repo::Remove { name }) => subscribe::remove(name, context).await?,
         Command::Repo(Repo::Index(arguments)) => index::run(arguments, extensions, context).await?,
+        Command::Repo(Repo::Yank(arguments)) => {
+            Box::pin(yank::run(arguments, extensions, context)).await?
+        }
         Command::Repo(Repo::Keygen { prefix }) => {
             let (private, public) = PrivateKey::generate()
                 .and_then(|key| key.save(prefix))

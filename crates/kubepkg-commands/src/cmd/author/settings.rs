@@ -22,7 +22,7 @@ pub(super) struct Settings {
     #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = crate::args::positive)]
     plugin_timeout: kubepkg_api::GoDuration,
     #[command(flatten, next_help_heading = "Network options")]
-    network: Network,
+    pub(super) network: Network,
 }
 
 impl Settings {

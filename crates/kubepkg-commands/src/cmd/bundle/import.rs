@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
+use kubepkg_api::{Digest, PackageName};
 use kubepkg_repo::AllowedRegistries;
 use kubepkg_repo::bundle::{Bundle, ImportPolicy, Mirror, Progress, Verified};
 use kubepkg_source::Charts;
@@ -32,6 +33,9 @@ pub(crate) struct Input {
     /// Accept images that no signed package pins
     #[arg(long)]
     allow_unpinned_images: bool,
+    /// Accept the operator's image if it has this digest, which `bundle create` printed
+    #[arg(long, value_name = "sha256:DIGEST", value_parser = |text: &str| Digest::new(text))]
+    operator_digest: Option<Digest>,
 }
 
 #[derive(Debug, clap::Args)]
@@ -39,7 +43,10 @@ pub(crate) struct Arguments {
     /// Registry path to copy into
     #[arg(long, value_name = "oci://HOST[/PATH]")]
     mirror: Mirror,
-    /// Write the repositories' files here, for a web server to serve
+    /// Store a repository under another name (repeatable)
+    #[arg(long, value_name = "OLD=NEW", value_parser = rename)]
+    rename: Vec<(String, PackageName)>,
+    /// Also write the repositories' files here, for a web server to serve
     #[arg(long, value_name = "DIR")]
     site: Option<PathBuf>,
     /// Write containerd and Talos mirror settings here
@@ -51,10 +58,17 @@ pub(crate) struct Arguments {
     network: Network,
 }
 
+fn rename(text: &str) -> Result<(String, PackageName), &'static str> {
+    text.split_once('=')
+        .and_then(|(old, new)| Some((old.to_owned(), PackageName::new(new).ok()?)))
+        .ok_or("expected OLD=NEW, with a new name of lowercase letters, digits, '-' and '.'")
+}
+
 impl Input {
     async fn verify(
         &self,
         site: Option<&Path>,
+        renames: &[(String, PackageName)],
         extensions: &Extensions,
         context: &mut Context,
     ) -> Result<Verified, CliError> {
@@ -70,6 +84,12 @@ impl Input {
         if let Some(site) = site {
             policy = policy.with_site(site);
         }
+        if let Some(digest) = &self.operator_digest {
+            policy = policy.with_operator_digest(digest.clone());
+        }
+        for (old, new) in renames {
+            policy = policy.renaming(old, new.clone());
+        }
         let (now, progress) = (Timestamp::now(), Progress::default());
         let verify = Bundle::open(&self.file)
             .map_err(failed)?
@@ -82,6 +102,7 @@ impl Input {
                 .flat_map(|repository| repository.warnings(now))
                 .collect(),
         );
+        context.warn(verified.contents().warnings());
         Ok(verified)
     }
 }
@@ -93,9 +114,10 @@ pub(super) async fn inspect(
 ) -> Result<(), CliError> {
     let contents = if input.trust.is_given()
         || input.repository_file.is_some()
+        || input.operator_digest.is_some()
         || !input.allowed_registry.is_empty()
     {
-        let verified = input.verify(None, extensions, context).await?;
+        let verified = input.verify(None, &[], extensions, context).await?;
         context
             .out
             .message(&format!("verified {}", input.file.display()));
@@ -128,6 +150,7 @@ pub(super) async fn run(
 ) -> Result<(), CliError> {
     let Arguments {
         mirror,
+        rename,
         site,
         node_config,
         input,
@@ -135,16 +158,20 @@ pub(super) async fn run(
     } = arguments;
     let options = network.options()?;
     let plain_http = options.plain_http;
+    let mirror = &mirror.clone().with_authorities(&options.tls.authorities);
     let charts = Charts::new(options).map_err(CliError::other)?;
-    let verified = input.verify(site.as_deref(), extensions, context).await?;
+    let verified = input
+        .verify(site.as_deref(), rename, extensions, context)
+        .await?;
     let progress = Progress::default();
-    with_progress(
+    let imported = with_progress(
         "pushing",
         &mut context.out,
         &progress,
-        verified.push(&charts, mirror, &progress),
+        verified.import(&charts, mirror, &progress),
     )
     .await?;
+    context.warn(imported.warnings);
 
     let contents = verified.contents();
     let mut lines = vec![format!(
@@ -152,13 +179,19 @@ pub(super) async fn run(
         count(contents.packages.len(), "package"),
         artifacts(contents)
     )];
+    lines.extend(
+        imported
+            .repositories
+            .iter()
+            .map(|(name, url)| format!("pushed repository {name} to {url}")),
+    );
     if let Some(site) = site {
         verified.write_site(site).map_err(failed)?;
         lines.extend(verified.repositories().iter().map(|repository| {
             format!(
                 "wrote repository {} to {}",
                 repository.name(),
-                site.join(repository.name()).display()
+                site.join(verified.stored_name(repository)).display()
             )
         }));
     }
@@ -169,6 +202,12 @@ pub(super) async fn run(
         lines.push(format!(
             "wrote containerd and Talos settings to {}",
             directory.display()
+        ));
+    }
+    if let Some(image) = contents.operator_image() {
+        lines.push(format!(
+            "operator image: {}",
+            mirror.image(image).map_err(failed)?
         ));
     }
     lines.push(format!(

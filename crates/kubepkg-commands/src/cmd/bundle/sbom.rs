@@ -12,6 +12,7 @@ use super::report::failed;
 use crate::context::Context;
 use crate::error::CliError;
 use crate::extensions::Extensions;
+use crate::network::Network;
 use crate::repositories::RepoArgs;
 
 #[derive(Debug, clap::Args)]
@@ -36,6 +37,8 @@ pub(crate) struct Arguments {
     output: PathBuf,
     #[command(flatten)]
     repositories: RepoArgs,
+    #[command(flatten, next_help_heading = "Network options")]
+    network: Network,
 }
 
 pub(super) async fn run(
@@ -46,7 +49,10 @@ pub(super) async fn run(
     let members = if arguments.cluster {
         installed(context).await?
     } else {
-        let catalog = arguments.repositories.catalog(extensions, context).await?;
+        let catalog = arguments
+            .repositories
+            .catalog(&arguments.network, extensions, context)
+            .await?;
         kubepkg_client::resolve(&catalog, &arguments.packages, arguments.variant.as_deref())?
             .into_iter()
             .map(|package| {
@@ -73,7 +79,7 @@ pub(super) async fn run(
     Ok(())
 }
 
-async fn installed(context: &mut Context) -> Result<Vec<Member>, CliError> {
+pub(super) async fn installed(context: &mut Context) -> Result<Vec<Member>, CliError> {
     let (view, warnings) = context.cluster().await?.inventory().await?;
     context.warn(warnings);
     let mut members = Vec::new();

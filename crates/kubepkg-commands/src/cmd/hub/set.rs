@@ -9,7 +9,6 @@ use kubepkg_api::v1::PackageSet;
 use kubepkg_api::{SetCluster, condition, keys};
 use kubepkg_client::hub::{self, ClusterPlan};
 use kubepkg_repo::Loader;
-use kubepkg_source::SourceOptions;
 use serde_json::json;
 
 use crate::context::Context;
@@ -17,6 +16,7 @@ use crate::error::CliError;
 use crate::exit::Exit;
 use crate::extensions::Extensions;
 use crate::listing::{print_objects, readiness, table};
+use crate::network::Network;
 use crate::repositories::remote;
 
 #[derive(Debug, clap::Subcommand)]
@@ -33,6 +33,8 @@ pub(crate) enum Command {
         /// File with one or more PackageSets
         #[arg(short, long)]
         file: PathBuf,
+        #[command(flatten, next_help_heading = "Network options")]
+        network: Box<Network>,
     },
 }
 
@@ -43,7 +45,7 @@ impl Command {
         context: &mut Context,
     ) -> Result<Exit, CliError> {
         match self {
-            Self::Plan { file } => return plan(file, extensions, context).await,
+            Self::Plan { file, network } => return plan(file, network, extensions, context).await,
             Self::List => {
                 let sets: Vec<_> = sets(context).await?.into_values().collect();
                 print_objects(
@@ -161,11 +163,12 @@ fn most_common<'a>(clusters: &'a [SetCluster], package: &str) -> Option<&'a Stri
 
 async fn plan(
     file: &Path,
+    network: &Network,
     extensions: &Extensions,
     context: &mut Context,
 ) -> Result<Exit, CliError> {
     let loader = Loader::new(
-        remote(SourceOptions::default())?,
+        remote(network.options()?)?,
         extensions.transports.clone(),
         extensions.admission.clone(),
     );

@@ -1,23 +1,22 @@
 //! `repo index`: builds, merges and signs an index.
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use jiff::Timestamp;
-use kubepkg_api::Kind;
 use kubepkg_api::v1::Repository;
+use kubepkg_api::{Kind, chain};
 use kubepkg_repo::{
-    Admission, Index, IndexBuilder, LoadError, Loader, PrivateKey, Signer, write_index,
+    Admission, Index, IndexBuilder, LoadError, Loader, PrivateKey, PublishError, audit, redact_url,
+    write_index,
 };
 use kubepkg_source::Charts;
 
-use super::signing::{lifetime, private_keys};
 use crate::context::Context;
 use crate::error::CliError;
 use crate::extensions::Extensions;
 use crate::network::Network;
-use crate::repositories::TrustArgs;
 use crate::show::count;
+use crate::signing::{SigningArgs, signers, unpublished};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Arguments {
@@ -26,15 +25,6 @@ pub(crate) struct Arguments {
     /// File to write, or - for standard output
     #[arg(short, long, value_name = "FILE", default_value = "index.yaml")]
     output: PathBuf,
-    /// Private key to sign with (repeatable)
-    #[arg(long, value_name = "FILE")]
-    sign_key: Vec<PathBuf>,
-    /// Environment variable that holds a private key to sign with (repeatable)
-    #[arg(long, value_name = "NAME")]
-    sign_key_env: Vec<String>,
-    /// How long the index is valid; required with a root of trust
-    #[arg(long, value_name = "DURATION", value_parser = lifetime)]
-    expires: Option<Duration>,
     /// Download pinned charts too, and check their digests
     #[arg(long)]
     verify: bool,
@@ -42,7 +32,7 @@ pub(crate) struct Arguments {
     #[arg(long, value_name = "URL_OR_FILE")]
     merge: Option<String>,
     #[command(flatten)]
-    trust: TrustArgs,
+    signing: SigningArgs,
     #[command(flatten)]
     network: Network,
 }
@@ -52,8 +42,17 @@ pub(super) async fn run(
     extensions: &Extensions,
     context: &mut Context,
 ) -> Result<(), CliError> {
-    let keys = private_keys(&arguments.sign_key, &arguments.sign_key_env)?;
+    let keys = arguments.signing.keys()?;
     let to_stdout = arguments.output == Path::new("-");
+    if arguments.output.to_string_lossy().starts_with("oci://") {
+        return Err(CliError::with_hints(
+            "-o must name a file",
+            [format!(
+                "{} publish RECIPES --to oci://HOST/PATH",
+                context.program
+            )],
+        ));
+    }
     if to_stdout && !keys.is_empty() {
         return Err(CliError::other(
             "a signed index cannot go to standard output; name a file with -o",
@@ -65,7 +64,8 @@ pub(super) async fn run(
         extensions.transports.clone(),
         Admission::default(),
     );
-    let mut builder = start(arguments, &keys, &loader.with_local_files(), context).await?;
+    let (mut builder, merged) =
+        start(arguments, &keys, &loader.with_local_files(), context).await?;
     builder
         .add_dir(&arguments.directory)
         .map_err(CliError::other)?;
@@ -75,7 +75,10 @@ pub(super) async fn run(
         .map_err(CliError::other)?;
     let now = Timestamp::now();
     let text = builder
-        .build(now, arguments.expires.map(|lifetime| now + lifetime))
+        .build(
+            now,
+            arguments.signing.expires.map(|lifetime| now + lifetime),
+        )
         .map_err(CliError::other)?;
 
     let index = Index::parse(text.as_bytes()).map_err(CliError::other)?;
@@ -99,10 +102,10 @@ pub(super) async fn run(
     if to_stdout {
         return Ok(context.out.result(&text)?);
     }
-    let signers: Vec<_> = keys.iter().map(|key| key as &dyn Signer).collect();
-    write_index(&arguments.output, &text, &signers)
-        .await
-        .map_err(CliError::other)?;
+    if arguments.merge.is_some() {
+        check_nothing_lost(&arguments.output, &index, merged)?;
+    }
+    write(&arguments.output, &text, &keys, context).await?;
     let file = arguments.output.display();
     context.out.message(&format!(
         "wrote {file}: {}, {}",
@@ -114,31 +117,114 @@ pub(super) async fn run(
     } else {
         format!("signed {file}.sig")
     });
-    if arguments.expires.is_none() && arguments.output.with_file_name("root.yaml").exists() {
-        context
+    Ok(())
+}
+
+/// Writes an index, and warns if no client would accept it.
+pub(super) async fn write(
+    path: &Path,
+    text: &str,
+    keys: &[PrivateKey],
+    context: &mut Context,
+) -> Result<(), CliError> {
+    write_index(path, text, &signers(keys))
+        .await
+        .map_err(CliError::other)?;
+    warn_if_refused(path, context).await;
+    Ok(())
+}
+
+pub(super) async fn warn_if_refused(index: &Path, context: &mut Context) {
+    match audit(index, Timestamp::now()).await {
+        Ok(accepted) => context.warn(accepted.skipped().into_iter().collect()),
+        Err(LoadError::NoIndex(_)) => {}
+        Err(LoadError::NoExpiry(_)) => context
             .out
-            .warning("clusters that trust root.yaml refuse an index built without --expires");
+            .warning("clusters that trust root.yaml refuse an index built without --expires"),
+        Err(error) => context.out.warning(&format!(
+            "clients refuse this repository as it is now: {}",
+            chain(&error)
+        )),
+    }
+}
+
+/// The output of the last run shows when the server has gone back to an index that has not expired yet.
+fn check_nothing_lost(
+    output: &Path,
+    new: &Index,
+    merged: Option<Timestamp>,
+) -> Result<(), CliError> {
+    let last = output
+        .is_file()
+        .then(|| std::fs::read(output).ok())
+        .flatten();
+    let Some(last) = last
+        .and_then(|bytes| Index::parse(&bytes).ok())
+        .filter(|last| merged.is_some() && last.generated() >= merged)
+    else {
+        return Ok(());
+    };
+    for package in last.packages() {
+        let kept = new
+            .package(package.name())
+            .map_or(&[][..], |package| package.releases());
+        let lost = package.releases().iter().find(|old| {
+            !kept
+                .iter()
+                .any(|new| (new.version(), new.build()) == (old.version(), old.build()))
+        });
+        if let Some(lost) = lost {
+            return Err(CliError::with_hints(
+                format!("{} is newer than the merged index, which lacks {} {lost}", output.display(), package.name()),
+                ["the server may have gone back to an old index; merge this file instead, or delete it".to_owned()],
+            ));
+        }
     }
     Ok(())
 }
 
-/// Starts from the index that `--merge` names, after verifying it: whatever is merged gets signed again.
+/// Starts from the index that `--merge` names, and returns its date.
 async fn start(
     arguments: &Arguments,
     keys: &[PrivateKey],
     loader: &Loader,
     context: &mut Context,
-) -> Result<IndexBuilder, CliError> {
+) -> Result<(IndexBuilder, Option<Timestamp>), CliError> {
+    let signing = &arguments.signing;
     let Some(url) = &arguments.merge else {
-        if arguments.trust.is_given() {
+        if signing.trust.is_given() {
             return Err(CliError::other(
                 "--public-key, --root-key and --allow-unsigned apply only with --merge",
             ));
         }
-        return Ok(IndexBuilder::default());
+        if signing.allow_expired {
+            return Err(CliError::other("--allow-expired applies only with --merge"));
+        }
+        return Ok(Default::default());
     };
-    let mut spec = arguments.trust.spec(url)?;
-    if !arguments.trust.is_given() {
+    let Some(index) = published(url, signing, keys, loader, context).await? else {
+        context.out.warning(&format!(
+            "{} not found; starting a new index",
+            redact_url(url)
+        ));
+        return Ok(Default::default());
+    };
+    Ok((
+        IndexBuilder::merging(&index).map_err(CliError::other)?,
+        index.generated(),
+    ))
+}
+
+/// Fetches and verifies an index that is to be signed again.
+pub(super) async fn published(
+    url: &str,
+    signing: &SigningArgs,
+    keys: &[PrivateKey],
+    loader: &Loader,
+    context: &mut Context,
+) -> Result<Option<Index>, CliError> {
+    let mut spec = signing.trust.spec(url)?;
+    if !signing.trust.is_given() {
         spec.public_keys = keys.iter().map(|key| key.public_key().to_pem()).collect();
         spec.allow_unsigned = keys.is_empty();
         if spec.allow_unsigned {
@@ -147,30 +233,25 @@ async fn start(
             );
         }
     }
-    // Merging is how an expired index is renewed, so the expiry is not checked.
-    match loader
-        .fetch(
-            &Repository::new(&context.group, "published", spec),
-            Timestamp::UNIX_EPOCH,
-        )
-        .await
+    let refused = |error| unpublished(PublishError::Merge(redact_url(url), Box::new(error)));
+    // Without a clock, so that an index with a wrong date can be replaced.
+    let repository = Repository::new(&context.group, "published", spec);
+    let accepted = match loader.fetch(&repository, Timestamp::UNIX_EPOCH).await {
+        Err(LoadError::NoIndex(_)) => return Ok(None),
+        outcome => outcome.map_err(refused)?,
+    };
+    context.warn(accepted.warnings(Timestamp::UNIX_EPOCH));
+    let index = accepted.published_index();
+    if let Some(expired) = index
+        .expires()
+        .filter(|at| *at <= Timestamp::now() && !signing.allow_expired)
     {
-        Ok(published) => IndexBuilder::merging(published.index()).map_err(CliError::other),
-        Err(LoadError::NoIndex(url)) => {
-            context
-                .out
-                .warning(&format!("{url} not found; starting a new index"));
-            Ok(IndexBuilder::default())
-        }
-        Err(error @ (LoadError::Untrusted { .. } | LoadError::Unsigned(_))) => {
-            Err(CliError::with_hints(
-                error,
-                [
-                    "name the key that signed it with --public-key, or pass --allow-unsigned"
-                        .to_owned(),
-                ],
-            ))
-        }
-        Err(error) => Err(CliError::other(error)),
+        return Err(refused(LoadError::Expired("the index".to_owned(), expired)));
     }
+    if let Some(generated) = index.generated() {
+        context
+            .out
+            .message(&format!("merging the index of {generated}"));
+    }
+    Ok(Some(index.clone()))
 }

@@ -6,6 +6,7 @@ use crate::args::Format;
 use crate::context::Context;
 use crate::error::CliError;
 use crate::extensions::Extensions;
+use crate::network::Network;
 use crate::repositories::RepoArgs;
 use crate::show::release;
 use crate::table::Table;
@@ -19,6 +20,8 @@ pub(crate) struct Arguments {
     versions: bool,
     #[command(flatten)]
     repositories: RepoArgs,
+    #[command(flatten, next_help_heading = "Network options")]
+    network: Network,
 }
 
 #[derive(Serialize)]
@@ -36,7 +39,10 @@ pub(super) async fn run(
     extensions: &Extensions,
     context: &mut Context,
 ) -> Result<(), CliError> {
-    let catalog = arguments.repositories.catalog(extensions, context).await?;
+    let catalog = arguments
+        .repositories
+        .catalog(&arguments.network, extensions, context)
+        .await?;
     let term = arguments.term.as_deref().unwrap_or_default();
     let mut matches = Vec::new();
     for offer in catalog.search(term) {
@@ -45,7 +51,9 @@ pub(super) async fn run(
             context.out.warning(&refused.to_string());
         }
         let releases = offer
-            .admitted()
+            .ranked()
+            .into_iter()
+            .filter(|release| !release.is_yanked())
             .take(if arguments.versions { usize::MAX } else { 1 });
         matches.extend(releases.map(|release| Match {
             name: package.name(),

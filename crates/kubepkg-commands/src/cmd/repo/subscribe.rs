@@ -22,7 +22,7 @@ pub(crate) struct Add {
     /// Name of the repository
     #[arg(value_parser = repository_name)]
     name: String,
-    /// URL of its index.yaml
+    /// URL of its index.yaml, or its oci:// location
     url: String,
     /// The highest-priority repository that carries a package shadows the others
     #[arg(

@@ -69,6 +69,15 @@ async fn tampered_bundles_change_nothing() {
         (with(&manifest, Some("{}")), "does not match its digest"),
         (with(chart, Some("chart")), "does not match its digest"),
         (with(&blob("layer"), None), "is missing from the bundle"),
+        (
+            with("sbom.cdx.json", Some("{}")),
+            "sbom.cdx.json: was altered",
+        ),
+        (
+            with("oci/index.json", Some("{}")),
+            "oci/index.json: was altered",
+        ),
+        (with("oci/oci-layout", None), "is missing from the bundle"),
         (with(chart, None), "is missing from the bundle"),
         (with(&blob("extra"), Some("extra")), "unexpected oci/blobs"),
         (

@@ -78,7 +78,7 @@ fn refuses_malformed_roots() {
             "/signed",
             "delegations",
             json!([{ "name": "team" }]),
-            "delegations, which are not supported",
+            "missing field `packages`",
         ),
         (
             "/signed",

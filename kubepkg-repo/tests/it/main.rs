@@ -4,8 +4,11 @@
 mod bundle;
 mod bundle_refusals;
 mod catalog;
+mod delegations;
 mod gap;
 mod index;
 mod keys;
+mod mirror;
+mod publisher;
 mod site;
 mod trust;

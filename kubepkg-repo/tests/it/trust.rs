@@ -70,7 +70,7 @@ impl Client {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn refuses_unsigned_altered_and_foreign_indexes() {
     let [key, other] = keys();
     let mut client = Client::trusting(&key);
@@ -104,7 +104,7 @@ async fn refuses_unsigned_altered_and_foreign_indexes() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn unsigned_indexes_need_consent_and_no_keys() {
     let [pem] = keys().map(|key| key.public_key().to_pem());
     for (spec, expected) in [
@@ -130,7 +130,7 @@ async fn unsigned_indexes_need_consent_and_no_keys() {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn refuses_index_older_than_accepted() {
     let [key] = keys();
     let mut client = Client::trusting(&key);
@@ -152,7 +152,7 @@ async fn refuses_index_older_than_accepted() {
     assert_fails(client.refresh(9).await, "no `generated`");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn unchanged_files_are_not_downloaded_but_still_expire() {
     let [owner, ci] = keys();
     let mut client = Client::rooted(&owner, &ci).await;
@@ -191,7 +191,7 @@ async fn unchanged_files_are_not_downloaded_but_still_expire() {
     assert_fails(client.refresh(121).await, "no `expires`");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn thresholds_count_distinct_keys_of_the_role() {
     let [a, b, c, ci, qa] = keys();
     let (owners, publishers) = (role(&[&a, &b, &c], 2), role(&[&ci, &qa], 2));
@@ -226,7 +226,7 @@ async fn thresholds_count_distinct_keys_of_the_role() {
     client.refresh(1).await.unwrap();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn rotation_needs_the_old_and_the_new_root_keys() {
     let [old, new, ci] = keys();
     let mut client = Client::rooted(&old, &ci).await;
@@ -245,7 +245,7 @@ async fn rotation_needs_the_old_and_the_new_root_keys() {
     assert_fails(client.refresh(2).await, "root keys of version 2");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn revoked_index_key_stays_revoked() {
     let [owner, stolen, fresh] = keys();
     let mut client = Client::rooted(&owner, &stolen).await;
@@ -255,7 +255,7 @@ async fn revoked_index_key_stays_revoked() {
     assert_fails(client.refresh(2).await, "root version 1 is older");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn refuses_forked_chain() {
     let [stolen, owner, ci] = keys();
     let mut client = Client::rooted(&stolen, &ci).await;
@@ -274,7 +274,7 @@ async fn refuses_forked_chain() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn chain_resumes_from_the_recorded_root_and_is_bounded() {
     let [owner, ci] = keys();
     let mut client = Client::rooted(&owner, &ci).await;
@@ -294,7 +294,7 @@ async fn chain_resumes_from_the_recorded_root_and_is_bounded() {
     assert_eq!(client.site.take_sent(), ["root.yaml"]);
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn changed_pins_are_not_satisfied_by_the_recorded_root() {
     let [owner, ci, other] = keys();
     let mut client = Client::rooted(&owner, &ci).await;
@@ -302,12 +302,12 @@ async fn changed_pins_are_not_satisfied_by_the_recorded_root() {
     assert_fails(client.refresh(2).await, "pinned root keys");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn key_rotation_recovers_from_a_fast_forward() {
     let [owner, stolen, fresh] = keys();
     let mut client = Client::rooted(&owner, &stolen).await;
-    client.site.publish(&index(9000, &[]), &[&stolen]).await;
-    client.refresh(2).await.unwrap();
+    client.site.publish(&index(4, &[]), &[&stolen]).await;
+    client.refresh(3).await.unwrap();
     client.rotate(2, &owner, &fresh).await;
     client.site.publish(&index(3, &[]), &[&fresh]).await;
     assert_fails(
@@ -320,7 +320,7 @@ async fn key_rotation_recovers_from_a_fast_forward() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn only_the_status_remembers_what_was_accepted() {
     let [owner, ci] = keys();
     let mut client = Client::rooted(&owner, &ci).await;
@@ -334,7 +334,7 @@ async fn only_the_status_remembers_what_was_accepted() {
     client.refresh(2).await.unwrap();
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn refuses_endless_data() {
     let [owner, ci] = keys();
     let mut client = Client::rooted(&owner, &ci).await;
@@ -367,7 +367,7 @@ async fn gives_up_on_slow_retrieval() {
     assert_fails(client.refresh(1).await, "timed out");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn errors_hide_credentials_in_the_url() {
     let mut client = Client::new(repository(json!({ "allowUnsigned": true })));
     client.repository.spec.url = "test://user:secret@site/index.yaml?token=secret".to_owned();
@@ -377,7 +377,7 @@ async fn errors_hide_credentials_in_the_url() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn policy_can_refuse_an_index() {
     struct Closed;
     impl Policy for Closed {
@@ -390,4 +390,60 @@ async fn policy_can_refuse_an_index() {
     client.loader = client.site.loader(Admission::default().with(Closed));
     client.site.publish(&index(2, &[]), &[&ci]).await;
     assert_fails(client.refresh(2).await, "main is not approved");
+}
+
+#[tokio::test(start_paused = true)]
+async fn date_far_ahead_is_refused_and_a_recorded_one_is_forgotten() {
+    let [key] = keys();
+    let mut client = Client::trusting(&key);
+    client.site.publish(&index(400, &[]), &[&key]).await;
+    assert_fails(client.refresh(2).await, "in the future");
+    // A clock that is as wrong as the publisher's accepts it.
+    client.refresh(400).await.unwrap();
+    client.site.publish(&index(3, &[]), &[&key]).await;
+    assert_eq!(
+        client.refresh(3).await.unwrap().index().generated(),
+        Some(day(3))
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn accepted_index_is_trusted_until_it_expires_or_its_key_is_revoked() {
+    let [owner, ci, fresh] = keys();
+    let mut client = Client::rooted(&owner, &ci).await;
+    let old = client.accepted.clone().unwrap();
+    assert!(old.is_trusted_by(&client.repository, day(99)));
+    assert!(!old.is_trusted_by(&client.repository, day(100)));
+    client.rotate(2, &owner, &fresh).await;
+    client.refresh(2).await.unwrap_err();
+    assert!(!old.is_trusted_by(&client.repository, day(2)));
+    assert!(old.is_trusted_by(&Client::trusting(&ci).repository, day(120)));
+    assert!(!old.is_trusted_by(&Client::trusting(&ci).repository, day(121)));
+    assert!(!old.is_trusted_by(&Client::trusting(&fresh).repository, day(2)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn files_are_fetched_again_during_a_release() {
+    let [key] = keys();
+    let mut client = Client::trusting(&key);
+    client.site.publish(&index(1, &[]), &[&key]).await;
+    let (site, next) = (client.site.clone(), index(2, &[]));
+    site.put("index.yaml", &next);
+    let finish = async {
+        tokio::time::sleep(std::time::Duration::from_millis(500)).await;
+        site.publish(&next, &[&key]).await;
+    };
+    let (accepted, ()) = tokio::join!(client.refresh(2), finish);
+    assert_eq!(accepted.unwrap().index().generated(), Some(day(2)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn warns_of_several_root_keys_without_a_threshold() {
+    let [a, b] = keys();
+    let mut client = Client::rooted(&a, &b).await;
+    let pems = [&a, &b].map(|key| key.public_key().to_pem());
+    client.repository.spec = repository(json!({ "trust": { "rootKeys": pems } })).spec;
+    assert!(client.refresh(2).await.unwrap().warnings(day(2))[0].contains("--root-threshold"));
+    client.repository.spec = pinning(&role(&[&a, &b], 1)).spec;
+    assert!(client.refresh(2).await.unwrap().warnings(day(2)).is_empty());
 }

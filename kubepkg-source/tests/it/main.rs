@@ -11,6 +11,7 @@ mod cache;
 mod credentials;
 mod faults;
 mod helm_repository;
+mod links;
 mod mock;
 mod oci_registry;
 mod push;

@@ -36,8 +36,24 @@ spec:
   sourceRef: {kind: OCIArtifact, url: "oci://$REGISTRY/trees/own@$digest"}
   variants: [{name: default, components: [{name: own, path: web, install: {namespace: own}}]}]
 EOF
-kubepkg repo index own -o own/index.yaml --merge index.yaml --sign-key release.key
+kubepkg repo index own -o own/index.yaml --merge oci://$REGISTRY/packages --plain-http --sign-key release.key
 kubepkg bundle create own -o own.tar --since web.tar --repo own/index.yaml --public-key release.pub --plain-http
+"#;
+
+/// A stand-in for Trivy that reports one vulnerability twice.
+const SCAN: &str = r#"
+cat > trivy <<'EOF'
+#!/bin/sh
+echo "$@" > arguments
+found='{"VulnerabilityID":"CVE-1","Severity":"HIGH"}'
+echo "{\"Results\":[{\"Vulnerabilities\":[$found,$found]},{}]}"
+EOF
+chmod +x trivy
+scan="kubepkg scan web --repo oci://$REGISTRY/packages --public-key release.pub --trivy ./trivy"
+$scan --fail-on critical --mirror m.example --trivy-arg --offline-scan | grep -E '^web .* 0 +1 +0 +0 +0$'
+grep 'scanners vuln --offline-scan m.example/.*/upstream/web:1.0.0@' arguments
+if $scan --fail-on HIGH; then exit 1; fi
+echo scanned
 "#;
 
 /// Makes writes beyond a size in KiB fail, as on a full disk.
@@ -50,9 +66,9 @@ async fn air_gap_guide_installs_with_the_upstream_registry_stopped() -> Result<(
     let guide = Guide::new("guides/air-gap.md")?
         .env("REGISTRY", upstream.address().to_string())
         .env("MIRROR", mirror.address().to_string())
-        .with_site("SITE_URL", "site")?
         .with_cluster(&[
             "--plain-http",
+            "--mirror-images",
             "--mirror",
             &format!("oci://{}/kubepkg", mirror.address()),
         ])
@@ -74,11 +90,17 @@ async fn air_gap_guide_installs_with_the_upstream_registry_stopped() -> Result<(
         "wrote web.tar: 1 package, 1 chart, 0 package trees, 1 image",
     )?;
     prints(UNPINNED, "package own does not pin image")?;
-    let create = "kubepkg bundle create web -o web.tar --repo index.yaml --public-key release.pub --plain-http";
+    let create = "kubepkg bundle create web -o web.tar --repo oci://$REGISTRY/packages --public-key release.pub --plain-http";
     prints(
         &format!("{FULL_DISK} 500; ! {create}"),
         "failed to write web.tar",
     )?;
+    guide.shell("kubepkg lock web --repo oci://$REGISTRY/packages --public-key release.pub")?;
+    prints(
+        "kubepkg bundle create --locked kubepkg.lock -o locked.tar --repo oci://$REGISTRY/packages --public-key release.pub",
+        "1 package, 1 chart",
+    )?;
+    prints(SCAN, "scanned")?;
     drop(upstream);
 
     prints(
@@ -90,6 +112,8 @@ async fn air_gap_guide_installs_with_the_upstream_registry_stopped() -> Result<(
         "origin=$MIRROR/kubepkg/${REGISTRY/:/-}
         skopeo --insecure-policy copy --all --src-tls-verify=false docker://$origin/upstream/web@$(cat digest) dir:pulled
         helm pull oci://$origin/packages/web/web --version 1.0.0-1 --plain-http
+        kubectl get deployments -A -o yaml | grep \"image: $origin/upstream/web:1.0.0@$(cat digest)\"
+        kubepkg bundle import web.tar --public-key release.pub --mirror $MIRROR/kubepkg --site site --plain-http
         cmp web.cdx.json site/sbom.cdx.json
         kubepkg sbom --cluster | grep $(cat digest)",
     )?;

@@ -24,6 +24,10 @@ async fn publishing_guide_ends_with_the_old_key_refused() -> Result<(), Error> {
         (format!("KEY=$(cat keys/ci.key) {index} --sign-key-env KEY; kubepkg search web || true"), "signed by 0 of the index keys of root version 2"),
         (format!("cp site/index.yaml.sig before; ! {index} --sign-key keys/ci-2.key --merge $SITE_URL/index.yaml && cmp before site/index.yaml.sig"), "signature verification failed"),
         (format!("{index} --sign-key keys/ci-2.key --merge $SITE_URL/none.yaml"), "starting a new index"),
+        ("! kubepkg plan web --repo oci://$REGISTRY/packages --public-key keys/release.pub".to_owned(), "yanked"),
+        ("kubepkg lock web@1.0.0 -o - --repo oci://$REGISTRY/packages --public-key keys/release.pub".to_owned(), "version: 1.0.0"),
+        ("kubepkg repo index dist -o old/index.yaml --expires 1s --sign-key keys/ci.key; sleep 1; cp -R old site
+          ! kubepkg repo index dist -o new.yaml --sign-key keys/ci.key --merge $SITE_URL/old/index.yaml".to_owned(), "--allow-expired"),
         ("kubepkg search --allowed-registry a.example".to_owned(), "not in an allowed registry"),
         ("! kubepkg repo add other $SITE_URL/index.yaml --public-key keys/a.pub && ! kubectl get pkgrepo other".to_owned(), "signature verification failed"),
         ("! kubepkg trust root next site/root.yaml --root-threshold 0".to_owned(), "threshold 0"),

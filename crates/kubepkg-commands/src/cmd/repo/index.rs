@@ -148,20 +148,19 @@ pub(super) async fn warn_if_refused(index: &Path, context: &mut Context) {
     }
 }
 
+fn last_output(output: &Path) -> Option<Index> {
+    let bytes = output.is_file().then(|| std::fs::read(output).ok())??;
+    Index::parse(&bytes).ok()
+}
+
 /// The output of the last run shows when the server has gone back to an index that has not expired yet.
 fn check_nothing_lost(
     output: &Path,
     new: &Index,
     merged: Option<Timestamp>,
 ) -> Result<(), CliError> {
-    let last = output
-        .is_file()
-        .then(|| std::fs::read(output).ok())
-        .flatten();
-    let Some(last) = last
-        .and_then(|bytes| Index::parse(&bytes).ok())
-        .filter(|last| merged.is_some() && last.generated() >= merged)
-    else {
+    let is_newer = |last: &Index| merged.is_some() && last.generated() >= merged;
+    let Some(last) = last_output(output).filter(is_newer) else {
         return Ok(());
     };
     for package in last.packages() {
@@ -202,7 +201,8 @@ async fn start(
         }
         return Ok(Default::default());
     };
-    let Some(index) = published(url, signing, keys, loader, context).await? else {
+    let Some(index) = published(url, &arguments.output, signing, keys, loader, context).await?
+    else {
         context.out.warning(&format!(
             "{} not found; starting a new index",
             redact_url(url)
@@ -218,6 +218,7 @@ async fn start(
 /// Fetches and verifies an index that is to be signed again.
 pub(super) async fn published(
     url: &str,
+    output: &Path,
     signing: &SigningArgs,
     keys: &[PrivateKey],
     loader: &Loader,
@@ -242,11 +243,16 @@ pub(super) async fn published(
     };
     context.warn(accepted.warnings(Timestamp::UNIX_EPOCH));
     let index = accepted.published_index();
-    if let Some(expired) = index
-        .expires()
-        .filter(|at| *at <= Timestamp::now() && !signing.allow_expired)
-    {
-        return Err(refused(LoadError::Expired("the index".to_owned(), expired)));
+    if let Some(expired) = index.expires().filter(|at| *at <= Timestamp::now()) {
+        // A server may have gone back to it, unless the publisher's own copy is the same.
+        let is_own = !url.contains("://")
+            || last_output(output).is_some_and(|last| last.digest() == index.digest());
+        if !is_own && !signing.allow_expired {
+            return Err(refused(LoadError::Expired("the index".to_owned(), expired)));
+        }
+        context
+            .out
+            .warning(&format!("signing an index again that expired at {expired}"));
     }
     if let Some(generated) = index.generated() {
         context

@@ -83,7 +83,7 @@ pub(super) async fn run(
     } else {
         let loader = Loader::new(remote, extensions.transports.clone(), Admission::default())
             .with_local_files();
-        let index = published(repo, signing, &keys, &loader, context).await?;
+        let index = published(repo, Path::new(repo), signing, &keys, &loader, context).await?;
         let index = index.ok_or_else(|| CliError::other(format!("index {repo} not found")))?;
         let mut builder = IndexBuilder::merging(&index).map_err(CliError::other)?;
         edit(&mut builder).map_err(CliError::other)?;

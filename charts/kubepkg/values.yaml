@@ -46,6 +46,12 @@ repositories: []
 allowedRegistries: []
 # Fetch every chart and package tree from this oci:// location.
 mirror: ""
+# Rewrite the images of rendered workloads to the digests that their package pins.
+pinImages: false
+# Like pinImages, and also rewrite them to their copies in the mirror, so that nodes need no configuration.
+mirrorImages: false
+# Report (warn) or refuse (enforce) rendered images that their package does not pin.
+imagePolicy: "off"
 # Image pull Secrets with registry logins, as NAME (in this namespace) or NAMESPACE/NAME.
 registrySecrets: []
 # A ConfigMap in this namespace whose ca.crt is also trusted for registries and repositories.

@@ -60,7 +60,7 @@ pub use package::{
     HistoryEntry, NAME_LENGTH_RULE, Retry, STATUS_HISTORY_LIMIT, Upgrade,
 };
 pub use package_set::{Rollout, SetCluster};
-pub use profile::OperatorProfile;
+pub use profile::{ImagePolicy, ImageSettings, OperatorProfile};
 pub use reason::{
     ClusterReason, DriftReason, ExpiryReason, PackageReason, PackageSetReason, PackageSourceReason,
     RepositoryReason, RolloutReason, UnknownReason,

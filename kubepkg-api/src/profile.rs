@@ -17,6 +17,35 @@ pub struct OperatorProfile {
     pub values_secret: Option<(String, String)>,
     /// The registry that it fetches all charts from.
     pub mirror: Option<String>,
+    /// What it does with the images of rendered workloads.
+    pub images: ImageSettings,
+}
+
+/// What an operator does with the images of rendered workloads. By default, nothing.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+#[non_exhaustive]
+pub struct ImageSettings {
+    /// Images that the package pins are rewritten to their digests.
+    pub pin: bool,
+    /// They are also rewritten to their copies in this mirror.
+    pub mirror: Option<String>,
+    /// What happens to the other images.
+    pub policy: ImagePolicy,
+}
+
+/// What happens to a rendered image that its package does not pin.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum ImagePolicy {
+    /// It is applied.
+    #[default]
+    Off,
+    /// It is applied and reported.
+    Warn,
+    /// Its component is refused.
+    Enforce,
 }
 
 impl OperatorProfile {
@@ -42,6 +71,7 @@ impl Default for OperatorProfile {
             trees: true,
             values_secret: None,
             mirror: None,
+            images: ImageSettings::default(),
         }
     }
 }

@@ -21,6 +21,7 @@ mod drift;
 mod evidence;
 mod fields;
 mod handover;
+mod images;
 mod inspect;
 mod leftovers;
 mod live;

@@ -13,6 +13,7 @@ mod error;
 pub mod gitops;
 #[cfg(feature = "helm")]
 mod helm;
+mod images;
 mod redact;
 mod rollout;
 mod state;
@@ -29,6 +30,7 @@ pub use error::BackendError;
 pub use helm::werf;
 #[cfg(feature = "helm")]
 pub use helm::{HelmBackend, HelmBackendOptions, load_chart, with_shared_reads};
+pub use images::ImageRules;
 pub use redact::Redactor;
 pub use rollout::{Pruned, Rollout};
 pub use state::{Capabilities, Feature, Outcome, Phase, Record, State};

@@ -47,6 +47,8 @@ pub struct Rollout {
     pub wait_strategy: Option<kubepkg_api::WaitStrategy>,
     /// The patches of the component being applied; empty unless the backend supports them.
     pub patches: Vec<kubepkg_api::v1::ObjectPatch>,
+    /// What to do with the images of the component being applied.
+    pub images: crate::ImageRules,
     /// The values that must not be logged.
     pub secrets: Redactor,
     /// The version of the package that is being applied or restored, for the release records.

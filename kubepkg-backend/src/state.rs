@@ -24,6 +24,8 @@ pub enum Feature {
     ExternalChanges,
     /// Its objects have Helm's ownership metadata, by which the health of a release's workloads is watched.
     HelmOwnership,
+    /// It applies [`Rollout::images`](crate::Rollout::images).
+    Images,
 }
 
 /// A finished operation in the history of a release.

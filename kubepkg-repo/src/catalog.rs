@@ -111,6 +111,11 @@ impl Catalog {
         &self.repositories
     }
 
+    /// Keeps only the repositories for which `keep` is true.
+    pub fn retain(&mut self, keep: impl FnMut(&Accepted) -> bool) {
+        self.repositories.retain(keep);
+    }
+
     /// The repository with this name.
     pub fn repository(&self, name: &str) -> Option<&Accepted> {
         self.repositories

@@ -68,6 +68,16 @@ spec:
             {{- with .Values.mirror }}
             - {{ print "--mirror=" . | quote }}
             {{- end }}
+            {{- if .Values.pinImages }}
+            - --pin-images
+            {{- end }}
+            {{- if .Values.mirrorImages }}
+            {{- $_ := required "mirrorImages needs mirror" .Values.mirror }}
+            - --mirror-images
+            {{- end }}
+            {{- if has .Values.imagePolicy (list "warn" "enforce") }}
+            - --image-policy={{ .Values.imagePolicy }}
+            {{- end }}
             {{- range .Values.registrySecrets }}
             - --registry-secret={{ include "kubepkg.secret" (list $ .) }}
             {{- end }}

@@ -124,7 +124,7 @@ impl Installer {
             let offer = self.repositories.catalog().offer(name, None);
             if let Some(release) = offer.and_then(|offer| {
                 offer
-                    .admitted()
+                    .pinnable()
                     .find(|release| is_running(release.spec(), &newest.components))
             }) {
                 let request = Request {

@@ -341,10 +341,11 @@ impl Cluster {
     }
 }
 
-/// The platform settings of an operator, as far as they change values.
+/// The platform settings of an operator, as far as they change what is rendered.
 pub(crate) fn platform(profile: &OperatorProfile) -> Platform {
+    let platform = Platform::default().with_images(profile.images.clone());
     match &profile.values_secret {
-        Some((namespace, name)) => Platform::default().with_values_secret(namespace, name),
-        None => Platform::default(),
+        Some((namespace, name)) => platform.with_values_secret(namespace, name),
+        None => platform,
     }
 }

@@ -1,5 +1,7 @@
 //! A cluster's repositories, loaded with the checks that its operator applies.
 
+use std::cmp::Reverse;
+
 use futures::future::join_all;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
@@ -7,7 +9,7 @@ use kube::api::ListParams;
 use kubepkg_api::v1::Repository;
 use kubepkg_api::{chain, keys};
 use kubepkg_plan::Outage;
-use kubepkg_repo::{Catalog, Loader};
+use kubepkg_repo::{Accepted, Catalog, Loader};
 
 use crate::cluster::Cluster;
 use crate::error::ClientError;
@@ -45,6 +47,12 @@ impl Repositories {
             Err(error) if error.status_code() == Some(403) => (Vec::new(), vec![chain(&error)]),
             Err(error) => return Err(error),
         };
+        let has_mirror = !objects.is_empty() && cluster.profile().await.mirror.is_some();
+        let loader = &if has_mirror {
+            loader.clone().for_mirror()
+        } else {
+            loader.clone()
+        };
         let now = Timestamp::now();
         let results = join_all(objects.iter().map(|object| loader.fetch(object, now))).await;
         let (mut indexes, mut usable, mut outages) = (Vec::new(), Vec::new(), Vec::new());
@@ -78,6 +86,19 @@ impl Repositories {
         &self.catalog
     }
 
+    /// The accepted indexes that no unreadable repository may shadow.
+    pub fn unshadowed(&self) -> Catalog {
+        let shadowing = self.outages.iter().filter(|outage| outage.shadows);
+        let highest = shadowing
+            .map(|outage| (Reverse(outage.priority), outage.repository.as_str()))
+            .min();
+        let mut catalog = self.catalog.clone();
+        catalog.retain(|other| {
+            highest.is_none_or(|down| (Reverse(other.priority()), other.name()) < down)
+        });
+        catalog
+    }
+
     /// Repositories and versions that were left out, and indexes that expire soon.
     pub fn warnings(&self) -> &[String] {
         &self.warnings
@@ -99,9 +120,15 @@ impl Repositories {
                 .status
                 .as_ref()
                 .and_then(|status| status.index_digest.as_ref());
+            // An import can add to the mirror without changing the index.
             if object.uid().is_none() {
                 cluster.create(object, dry_run).await?;
-            } else if ours != theirs {
+            } else if ours != theirs
+                || self
+                    .catalog
+                    .repository(&name)
+                    .is_some_and(Accepted::is_imported)
+            {
                 let now = Timestamp::now().to_string();
                 match cluster
                     .annotate::<Repository>(&name, keys::REQUESTED_AT, &now, dry_run)

@@ -153,7 +153,22 @@ impl RepoArgs {
                 [hint],
             ));
         }
-        Ok(repositories.catalog().clone())
+        let catalog = repositories.unshadowed();
+        let all = repositories.catalog().repositories();
+        if let Some(lower) = all.get(catalog.repositories().len()) {
+            let problem = format!(
+                "repository {} and those below it are not used while a higher one is unavailable",
+                lower.name()
+            );
+            if catalog.repositories().is_empty() {
+                return Err(CliError::with_hints(
+                    problem,
+                    [format!("{} repo list", context.program)],
+                ));
+            }
+            context.out.warning(&problem);
+        }
+        Ok(catalog)
     }
 
     /// Any failure is an error: a missing repository would no longer shadow the others.

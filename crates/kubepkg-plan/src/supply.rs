@@ -169,7 +169,7 @@ impl<'a> Supply<'a> {
                 .catalog
                 .and_then(|all| all.offer(name, self.origin(name)));
             let published = offer.into_iter().flat_map(|offer| {
-                let releases = offer.admitted();
+                let releases = offer.pinnable();
                 releases.map(move |release| Source::published(offer.repository(), release))
             });
             let mut known = self.stored(name).into_iter().chain(published);
@@ -286,16 +286,22 @@ impl<'a> Supply<'a> {
             ));
         }
         let catalog = self.catalog.ok_or("no repository is in use")?;
+        let pinned = self
+            .highest(name)
+            .filter(|_| !terms.digest.is_empty())
+            .and_then(|offer| {
+                let release = offer
+                    .pinnable()
+                    .find(|release| release.digest().as_str() == terms.digest)?;
+                Some(Source::published(offer.repository(), release))
+            });
+        if let Some(pinned) = pinned.filter(|pinned| pinned.meets(terms)) {
+            return Ok(pinned);
+        }
         let selected = catalog
             .select(name, &terms.version, Some(&terms.repository))
             .map_err(|error| kubepkg_api::chain(&error))?;
-        let mut releases = self.highest(name).into_iter().flat_map(Offer::admitted);
-        let release = match terms.digest.as_str() {
-            "" => Some(selected.release),
-            digest => releases.find(|release| release.digest().to_string() == digest),
-        };
-        release
-            .map(|release| Source::published(selected.repository, release))
+        Some(Source::published(selected.repository, selected.release))
             .filter(|source| source.meets(terms))
             .ok_or_else(|| {
                 format!(

@@ -3,13 +3,14 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use kubepkg_api::OperatorProfile;
 use kubepkg_api::v1::SetRepository;
+use kubepkg_api::{ImagePolicy, ImageSettings, OperatorProfile};
 use kubepkg_controller::package::Platform;
 
 /// Flags without a field in [`Flags`](crate::Flags), which cannot grow without breaking its users.
 #[derive(Debug, Clone, Default, Args)]
 #[command(next_help_heading = "Platform")]
+#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub(crate) struct PlatformFlags {
     /// Create this Repository at startup; SPEC is its spec as JSON (repeatable)
     #[arg(long, value_name = "NAME=SPEC", value_parser = repository)]
@@ -23,6 +24,15 @@ pub(crate) struct PlatformFlags {
     /// Fetch every chart and package tree from this oci:// location
     #[arg(long, value_name = "URL")]
     pub(crate) mirror: Option<String>,
+    /// Rewrite the images of rendered workloads to the digests that their package pins
+    #[arg(long)]
+    pin_images: bool,
+    /// Like --pin-images, and also rewrite them to their copies in the mirror
+    #[arg(long, requires = "mirror")]
+    mirror_images: bool,
+    /// Report (warn) or refuse (enforce) rendered images that their package does not pin; `off` if not set
+    #[arg(long, value_name = "POLICY", value_parser = image_policy)]
+    image_policy: Option<ImagePolicy>,
     /// Image pull Secret with registry logins, tried before --registry-config (repeatable)
     #[arg(long, value_name = "NAMESPACE/NAME", value_parser = secret)]
     pub(crate) registry_secret: Vec<SecretName>,
@@ -65,11 +75,20 @@ impl PlatformFlags {
             .clone()
             .map(|secret| (secret.namespace, secret.name));
         profile.mirror.clone_from(&self.mirror);
+        profile.images = self.images();
         profile
     }
 
+    fn images(&self) -> ImageSettings {
+        let mut images = ImageSettings::default();
+        images.pin = self.pin_images || self.mirror_images;
+        images.mirror = self.mirror.clone().filter(|_| self.mirror_images);
+        images.policy = self.image_policy.unwrap_or_default();
+        images
+    }
+
     pub(crate) fn settings(&self) -> Platform {
-        let mut platform = Platform::default();
+        let mut platform = Platform::default().with_images(self.images());
         if let Some(SecretName { namespace, name }) = &self.values_secret {
             platform = platform.with_values_secret(namespace, name);
         }
@@ -94,6 +113,10 @@ fn is_name(text: &str) -> bool {
         && text
             .chars()
             .all(|c| alphanumeric(c) || matches!(c, '-' | '.'))
+}
+
+fn image_policy(text: &str) -> Result<ImagePolicy, &'static str> {
+    serde_json::from_value(text.into()).map_err(|_| "expected off, warn or enforce")
 }
 
 fn secret(text: &str) -> Result<SecretName, &'static str> {

@@ -269,7 +269,7 @@ async fn begin_apply(
         force_conflicts: component.adopt || !heads.is_empty(),
         max_history: max_history(component),
         crds: Some(crd_policy(component, heads)),
-        post_render: patches::post_renderer(&rollout.patches),
+        post_render: patches::post_renderer(rollout),
         ..release_options(target)
     };
     if rollout.wait_for_jobs {
@@ -279,7 +279,7 @@ async fn begin_apply(
     labels.extend(marks::provenance(
         rollout,
         heads,
-        component.content(&rollout.patches),
+        super::images::content(component, rollout),
         options.crds == Some(CrdPolicy::CreateReplace),
     ));
     labels.extend(marks::secret_labels(&rollout.secrets));

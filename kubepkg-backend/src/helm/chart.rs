@@ -38,7 +38,7 @@ impl Pauses {
         }
     }
 
-    fn note(&self, source: &ChartSource, error: &FetchError) -> BackendError {
+    fn note(&self, source: &ChartSource, error: &FetchError, is_mirrored: bool) -> BackendError {
         if let Some(pause) = error.retry_after().filter(|_| error.is_transient()) {
             let mut pauses = self.0.lock().unwrap_or_else(PoisonError::into_inner);
             pauses.insert(
@@ -46,7 +46,13 @@ impl Pauses {
                 (Instant::now() + pause.min(MAX_PAUSE), error.detail()),
             );
         }
-        failed(source, error.is_transient(), error.detail().into())
+        // A later bundle may bring what the mirror lacks.
+        let may_arrive = is_mirrored && error.is_missing();
+        failed(
+            source,
+            error.is_transient() || may_arrive,
+            error.detail().into(),
+        )
     }
 }
 
@@ -160,7 +166,8 @@ impl Download {
         pinned: Option<&Digest>,
     ) -> Result<Self, BackendError> {
         pauses.check(source)?;
-        let unfetched = |error: FetchError| pauses.note(source, &error);
+        let unfetched =
+            |error: FetchError| pauses.note(source, &error, charts.remote().has_mirror());
         let parts = match source.clone() {
             ChartSource::Published(mut reference) => {
                 if let Some(digest) = pinned {

@@ -64,7 +64,7 @@ impl HelmBackend {
             values_for(rollout, component, &chart),
         );
         let options = ReleaseOptions {
-            post_render: patches::post_renderer(&rollout.patches),
+            post_render: patches::post_renderer(rollout),
             ..ReleaseOptions::default()
         };
         let rendered = helm
@@ -308,7 +308,7 @@ impl HelmBackend {
         let policy = crd_policy(component, &heads);
         let options = ReleaseOptions {
             skip_schema: true,
-            post_render: patches::post_renderer(&rollout.patches),
+            post_render: patches::post_renderer(rollout),
             ..ReleaseOptions::default()
         };
         reads::discover(self.helm.cluster()).await;

@@ -40,7 +40,7 @@ impl Intent<'_> {
     /// What is to be written, as in a record's content label; `None` if it does not matter.
     pub(super) fn content(&self, rollout: &Rollout) -> Option<String> {
         match self {
-            Self::Apply(component) => Some(component.content(&rollout.patches)),
+            Self::Apply(component) => Some(super::images::content(component, rollout)),
             Self::Rollback { to, .. } => Some(format!("{}{to}", marks::ROLLBACK)),
             Self::Uninstall(_) | Self::Resume(_) => None,
         }

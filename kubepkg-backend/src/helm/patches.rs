@@ -6,14 +6,28 @@ use kubepkg_patch::schema::GroupVersionKind;
 use kubepkg_patch::{builtin, json, merge, strategic};
 use serde_json::Value;
 
+use super::images;
+use crate::Rollout;
+
 type Cause = Box<dyn std::error::Error>;
 
-pub(super) fn post_renderer(patches: &[ObjectPatch]) -> Option<PostRendering> {
-    let patches = Some(patches.to_vec()).filter(|patches| !patches.is_empty())?;
+/// Images come after patches, which may set them.
+pub(super) fn post_renderer(rollout: &Rollout) -> Option<PostRendering> {
+    let (patches, rules) = (rollout.patches.clone(), rollout.images.clone());
+    let has_rules = images::has_effect(&rules);
+    let is_needed = has_rules || !patches.is_empty();
     let render = move |manifests: &str| {
-        patch_all(&patches, manifests).map_err(|error| PostRenderError::new(error.to_string()))
+        let failed = |error: Cause| PostRenderError::new(error.to_string());
+        let mut manifests = manifests.to_owned();
+        if !patches.is_empty() {
+            manifests = patch_all(&patches, &manifests).map_err(failed)?;
+        }
+        if has_rules {
+            manifests = images::apply(&rules, manifests).map_err(failed)?;
+        }
+        Ok(manifests)
     };
-    Some(PostRendering::new(render, PostRenderStrategy::Combined))
+    is_needed.then(|| PostRendering::new(render, PostRenderStrategy::Combined))
 }
 
 fn patch_all(patches: &[ObjectPatch], manifests: &str) -> Result<String, Cause> {

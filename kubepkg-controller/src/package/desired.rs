@@ -11,10 +11,12 @@ use kube::ResourceExt;
 use kubepkg_api::shape::{Shape, merge_values};
 use kubepkg_api::v1::{ComponentOverride, ObjectPatch, Package, desired_digest};
 use kubepkg_api::{
-    ApiGroup, CrdPolicy, DEFAULT_UPGRADE_TIMEOUT, Digest, Install, PackageSourceSpec, Variant,
-    canonical::CanonicalError, keys, values_digest,
+    ApiGroup, CrdPolicy, DEFAULT_UPGRADE_TIMEOUT, Digest, ImagePolicy, ImageSettings, Install,
+    PackageSourceSpec, Variant, canonical::CanonicalError, keys, values_digest,
 };
-use kubepkg_backend::{ChartSource, Component, InvalidChartSource, Placement, Target, UpgradeCrds};
+use kubepkg_backend::{
+    ChartSource, Component, ImageRules, InvalidChartSource, Placement, Target, UpgradeCrds,
+};
 use kubepkg_plan::{Provenance, annotation};
 use serde_json::{Map, Value};
 
@@ -58,6 +60,7 @@ pub(super) struct Inputs {
     pub(super) shape: Shape,
     pub(super) group: ApiGroup,
     pub(super) platform_values: Map<String, Value>,
+    pub(super) images: ImageSettings,
     /// Where the source comes from, for the revision.
     pub(super) provenance: Provenance,
     /// The values of `valuesFrom`, by component.
@@ -266,6 +269,8 @@ pub(super) fn plan(
     }
     let mut components: Vec<DesiredComponent> = Vec::new();
     let mut installs = BTreeMap::new();
+    let images = ImageRules::new(inputs.images.clone(), source.images.clone());
+    let rewrites = images.rewrites();
     for component in &variant.components {
         let Some(install) = &component.install else {
             continue;
@@ -302,7 +307,7 @@ pub(super) fn plan(
             placement,
             chart: chart(component, source, variant)?,
             values_digest: extend(
-                values_digest(&values)?.to_string(),
+                extend(values_digest(&values)?.to_string(), &rewrites)?,
                 patches(package, &component.name),
             )?,
             values,
@@ -323,7 +328,12 @@ pub(super) fn plan(
     let (hooks, components) = in_order(components, variant)?
         .into_iter()
         .partition(is_hook);
-    let digest = digest(package, source, &inputs.shape)?;
+    let digest = extend(digest(package, source, &inputs.shape)?, &rewrites)?;
+    // So that a revision which the policy refused is tried again once the policy is lifted.
+    let digest = extend(
+        digest,
+        (inputs.images.policy == ImagePolicy::Enforce).then_some("enforce"),
+    )?;
     let desired = Desired {
         digest: extend(extend(digest, &inputs.platform_values)?, &inputs.referenced)?,
         version: source.version.clone(),

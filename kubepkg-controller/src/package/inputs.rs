@@ -1,9 +1,9 @@
 //! Reads the values that a package gets from other objects, and checks its settings against the backend.
 
 use kube::Client;
-use kubepkg_api::Variant;
 use kubepkg_api::shape::merge_values;
 use kubepkg_api::v1::{DriftPolicy, PackageSpec, ValuesKind, ValuesReference, VolumePolicy};
+use kubepkg_api::{ImageSettings, Variant};
 use kubepkg_backend::{Feature, Redactor};
 
 use super::context::Context;
@@ -75,6 +75,13 @@ async fn read(
     }
     if let Err(problem) = check(&state.operator, &state.package.spec) {
         inputs.problem = Some(problem);
+    }
+    inputs.images.clone_from(&ctx.platform.images);
+    if inputs.images != ImageSettings::default() && !state.operator.supports(Feature::Images) {
+        let backend = &state.operator.backend;
+        inputs.problem = Some(format!(
+            "the {backend} backend cannot pin or check images; turn the operator's image settings off"
+        ));
     }
     let entries = entries(&state.package.spec, variant);
     let referents = entries.iter().map(|entry| entry.referent.clone());

@@ -24,6 +24,7 @@ use super::{conditions, crds, drift, namespaces, write};
 
 /// The most objects that one event names; its note is limited to 1 KiB.
 const OBJECTS_PER_EVENT: usize = 6;
+const IMAGES_PER_EVENT: usize = 3;
 
 pub(super) async fn perform(ctx: &Context, s: &mut State, action: Action) -> Result<(), Error> {
     if !can_defer_save(s, &action) {
@@ -195,6 +196,15 @@ async fn backend(
         }
         Call::Prune(stage) => return prune(ctx, s, rollout, *stage).await,
     };
+    for images in rollout.images.take_reported().chunks(IMAGES_PER_EVENT) {
+        let notice = Notice {
+            warning: true,
+            reason: "UnpinnedImage",
+            action: "Apply",
+            note: format!("the package does not pin {}", images.join(", ")),
+        };
+        ctx.publish(&s.package, &notice).await;
+    }
     s.observe(call, outcome.map_err(|error| Problem::of(&error)));
     Ok(())
 }

@@ -1,4 +1,5 @@
-//! Settings that a platform applies to every package: default values from a Secret, and labels for new namespaces.
+//! Settings that a platform applies to every package: default values from a Secret, labels for new namespaces, and
+//! what happens to images.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +7,7 @@ use futures::StreamExt as _;
 use k8s_openapi::api::core::v1::Secret;
 use kube::api::{Api, PartialObjectMeta};
 use kube::runtime::{WatchStreamExt as _, watcher};
-use kubepkg_api::chain;
+use kubepkg_api::{ImageSettings, chain};
 use serde_json::{Map, Value};
 
 use super::error::Error;
@@ -20,6 +21,7 @@ const VALUES_KEY: &str = "values.yaml";
 pub struct Platform {
     values_secret: Option<(String, String)>,
     pub(super) namespace_labels: BTreeMap<String, String>,
+    pub(super) images: ImageSettings,
 }
 
 impl Platform {
@@ -31,6 +33,13 @@ impl Platform {
         name: impl Into<String>,
     ) -> Self {
         self.values_secret = Some((namespace.into(), name.into()));
+        self
+    }
+
+    /// Sets what happens to the images of rendered workloads.
+    #[must_use]
+    pub fn with_images(mut self, images: ImageSettings) -> Self {
+        self.images = images;
         self
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use kube::ResourceExt;
 use kubepkg_api::v1::VolumePolicy;
 use kubepkg_api::{CrdPolicy, keys};
-use kubepkg_backend::{Placement, Rollout};
+use kubepkg_backend::{ImageRules, Placement, Rollout};
 
 use super::desired::{Plan, is_requested, patches};
 use super::relations::{Graph, names, neighbours};
@@ -151,6 +151,7 @@ pub(super) fn writing(
             .get(component)
             .and_then(|install| install.wait_strategy);
         rollout.optional_values = plan.inputs.platform_only_keys(component, &s.package);
+        rollout.images = ImageRules::new(plan.inputs.images.clone(), plan.source.images.clone());
         rollout.patches = patches(&s.package, component).to_vec();
     }
     rollout

@@ -1,4 +1,5 @@
-//! Refreshes one Repository on its interval. A failed or refused refresh keeps the accepted index.
+//! Refreshes one Repository on its interval. A failed or refused refresh keeps the accepted index, unless that has
+//! expired or its key was revoked.
 
 use std::time::Duration;
 
@@ -54,6 +55,19 @@ async fn refresh(
         .subscriptions
         .get(name)
         .and_then(|subscription| subscription.accepted.clone());
+    // The fetch may take minutes, in which nothing must be selected from an expired index.
+    if previous
+        .as_ref()
+        .and_then(Accepted::expires)
+        .is_some_and(|at| at <= (context.now)())
+    {
+        state.send_modify(|state| {
+            let subscription = state.subscriptions.get_mut(name);
+            subscription
+                .into_iter()
+                .for_each(|expired| expired.accepted = None);
+        });
+    }
     let result = context
         .loader
         .update(&mut repository, previous.as_ref(), (context.now)())
@@ -65,7 +79,16 @@ async fn refresh(
             "failed to refresh the index"
         );
     }
-    let wait = conclude(&mut repository, result.as_ref(), (context.now)());
+    let now = (context.now)();
+    let wait = conclude(&mut repository, result.as_ref(), now);
+    let usable = result
+        .ok()
+        .or_else(|| previous.filter(|old| old.is_trusted_by(&repository, now)));
+    let left = usable
+        .as_ref()
+        .and_then(Accepted::expires)
+        .map(|at| now.duration_until(at));
+    let wait = left.map_or(wait, |left| wait.min(left.try_into().unwrap_or_default()));
     // The status is stored before the index is used, so a crash cannot forget what was accepted.
     if repository.status != before {
         api.replace_status(name, &PostParams::default(), &repository)
@@ -75,7 +98,7 @@ async fn refresh(
         state
             .subscriptions
             .get_mut(name)
-            .is_some_and(|subscription| subscription.finish(result.ok()))
+            .is_some_and(|subscription| subscription.finish(usable))
     });
     if let (Some(observer), Some(status)) = (&context.observer, &repository.status) {
         observer.refreshed(name, status);

@@ -52,16 +52,15 @@ impl State {
 }
 
 impl Subscription {
-    /// Records the end of a refresh, and returns whether packages must select again.
-    pub(super) fn finish(&mut self, accepted: Option<Accepted>) -> bool {
+    /// Records the index that is usable after a refresh, and returns whether packages must select again.
+    pub(super) fn finish(&mut self, usable: Option<Accepted>) -> bool {
         let mut changed = std::mem::take(&mut self.pending);
-        if let Some(new) = accepted {
-            changed |= self
-                .accepted
-                .as_ref()
-                .is_none_or(|old| old.index().digest() != new.index().digest());
-            self.accepted = Some(new);
-        }
+        changed |= match (&self.accepted, &usable) {
+            (Some(old), Some(new)) => !old.offers_the_same(new),
+            (old, new) => old.is_some() || new.is_some(),
+        };
+        self.established |= usable.is_some();
+        self.accepted = usable;
         changed
     }
 }

@@ -53,9 +53,15 @@ pub(super) fn select<'a>(
         locked: BTreeSet::new(),
     };
     let problem = search.problem(requests)?;
+    for request in requests {
+        supply.consider(&request.name, &request.allowed);
+    }
     loop {
-        let catalog = search.catalog();
-        let solution = solve(&catalog, &problem).map_err(|error| diagnose(supply, error))?;
+        let (catalog, reached) = search.catalog();
+        let solution = match solve(&catalog, &problem) {
+            Err(_) if consider_requirements(supply, &reached) => continue,
+            outcome => outcome.map_err(|error| diagnose(supply, error))?,
+        };
         if search.tighten(&solution, requests) {
             continue;
         }
@@ -64,6 +70,20 @@ pub(super) fn select<'a>(
             |selected: &Selected<'_>| search.choice(selected, request_for(requests, selected));
         return Ok(solution.iter().filter_map(choice).collect());
     }
+}
+
+/// Lets requirements have versions that are yanked or missing from the mirror. Returns whether that adds any.
+fn consider_requirements(supply: &Supply<'_>, names: &BTreeSet<String>) -> bool {
+    let sources = names.iter().flat_map(|name| supply.sources(name));
+    let needs = sources
+        .flat_map(|source| &source.spec.variants)
+        .flat_map(kubepkg_api::Variant::requirements);
+    let wanted: BTreeSet<_> = needs.map(|need| (need.package, need.version)).collect();
+    wanted
+        .iter()
+        .filter(|(name, constraint)| supply.consider(name, constraint))
+        .count()
+        > 0
 }
 
 fn request_for<'r>(requests: &'r [Target], selected: &Selected<'_>) -> Option<&'r Target> {
@@ -210,8 +230,8 @@ impl<'a> Search<'_, 'a> {
             .fold(problem, Problem::prefer))
     }
 
-    /// The releases that the requests and the installed packages can reach; no others are decoded.
-    fn catalog(&self) -> Catalog {
+    /// The releases that the requests and the installed packages can reach, and their names. No others are decoded.
+    fn catalog(&self) -> (Catalog, BTreeSet<String>) {
         let mut seen: BTreeSet<String> = self
             .installed
             .keys()
@@ -248,7 +268,7 @@ impl<'a> Search<'_, 'a> {
                 releases.push(release);
             }
         }
-        releases.into_iter().collect()
+        (releases.into_iter().collect(), seen)
     }
 
     fn release(&self, name: &str, source: Source<'_>) -> Option<Release> {

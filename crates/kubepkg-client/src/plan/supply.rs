@@ -1,5 +1,6 @@
 //! The versions that the solver may choose from, and the one that the operator selects for a constraint.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::ops::Deref;
 
@@ -22,6 +23,8 @@ pub(super) struct Supply<'a> {
     pub(super) locked: BTreeMap<String, Source<'a>>,
     /// The packages that a person asks to move.
     named: Vec<String>,
+    /// Versions that are yanked or missing from the mirror, and that a constraint selects all the same.
+    reserves: RefCell<BTreeMap<String, Vec<Source<'a>>>>,
 }
 
 impl<'a> Deref for Supply<'a> {
@@ -40,6 +43,7 @@ impl<'a> Supply<'a> {
             offered,
             locked: BTreeMap::new(),
             named,
+            reserves: RefCell::default(),
         }
     }
 
@@ -56,7 +60,7 @@ impl<'a> Supply<'a> {
         // The index entry tells a plan that the operator needs that index.
         let mut published = self.offer(name).into_iter().flat_map(|offer| {
             let same = offer
-                .admitted()
+                .pinnable()
                 .filter(move |release| source.has_version(release.version().original()));
             same.map(move |release| Source::published(offer.repository(), release))
         });
@@ -112,7 +116,31 @@ impl<'a> Supply<'a> {
                 None => sources.push(own),
             }
         }
+        sources.extend(self.reserves.borrow().get(name).into_iter().flatten());
         sources
+    }
+
+    /// Adds the version that a constraint selects to the [sources](Self::sources), and returns whether it is new there.
+    pub(super) fn consider(&self, name: &str, constraint: &str) -> bool {
+        let is_free =
+            !self.locked.contains_key(name) && !self.is_fixed(name) && !self.is_being_removed(name);
+        let is_new = |new: &Source<'_>| {
+            self.sources(name)
+                .iter()
+                .all(|known| !known.has_version(new.version()))
+        };
+        let Some(new) = self
+            .selected(name, constraint)
+            .filter(|new| is_free && new.release.is_some() && is_new(new))
+        else {
+            return false;
+        };
+        self.reserves
+            .borrow_mut()
+            .entry(name.to_owned())
+            .or_default()
+            .push(new);
+        true
     }
 
     /// The source that a Package ends up with when it is given this constraint.

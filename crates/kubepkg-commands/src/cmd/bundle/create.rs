@@ -161,7 +161,7 @@ async fn packages(
             )));
         }
         let own = view
-            .sources()
+            .sources
             .iter()
             .filter(|(_, source)| !source.labels().contains_key(keys::REPOSITORY_LABEL));
         hand_written.extend(own.map(|(name, _)| name.clone()));

@@ -95,7 +95,7 @@ async fn find(
             .await?;
         let (view, warnings) = cluster.inventory().await?;
         context.warn([&warnings, loaded.warnings()].concat());
-        (view, loaded.catalog().clone())
+        (view, loaded.unshadowed())
     } else {
         (
             Inventory::default(),

@@ -86,12 +86,8 @@ impl Transports {
     }
 
     pub(crate) fn schemes(&self) -> Vec<String> {
-        let schemes = self.0.keys().map(String::as_str).chain(["oci"]);
-        schemes
-            .collect::<std::collections::BTreeSet<_>>()
-            .into_iter()
-            .map(str::to_owned)
-            .collect()
+        let oci = (!self.0.contains_key("oci")).then(|| "oci".to_owned());
+        self.0.keys().cloned().chain(oci).collect()
     }
 }
 

@@ -93,7 +93,6 @@ impl Bundle {
             verified_at: now,
         };
         verified.check_entries()?;
-        verified.check_derived()?;
         verified.check_content(progress).await?;
         Ok(verified)
     }
@@ -207,15 +206,7 @@ impl Verified {
     }
 
     fn check_entries(&self) -> Result<(), BundleError> {
-        let mut expected = BTreeSet::from(
-            [
-                archive::CONTENTS,
-                archive::SBOM,
-                archive::OCI_MARKER,
-                archive::OCI_INDEX,
-            ]
-            .map(str::to_owned),
-        );
+        let mut expected = BTreeSet::from([archive::CONTENTS.to_owned()]);
         for repository in self.repositories() {
             expected.extend(
                 repository
@@ -233,11 +224,20 @@ impl Verified {
             self.included_blobs()
                 .map(|blob| archive::blob_entry(blob.digest)),
         );
-        compare(&self.bundle.archive.names().cloned().collect(), &expected)
+        let derived = [archive::SBOM, archive::OCI_MARKER, archive::OCI_INDEX];
+        let found = self
+            .bundle
+            .archive
+            .names()
+            .filter(|name| !derived.contains(&name.as_str()));
+        compare(&found.cloned().collect(), &expected)
     }
 
-    /// Checks the files that only other tools read. They follow from the signed packages.
-    fn check_derived(&self) -> Result<(), BundleError> {
+    /// Also checks the SBOM and the image layout, which an import never reads but scanners do.
+    ///
+    /// # Errors
+    /// One of them is missing, or does not follow from the signed packages.
+    pub fn check_derived_files(&self) -> Result<(), BundleError> {
         let materials: Value =
             serde_json::from_str(&sbom(None, &self.members, None)?).unwrap_or_default();
         for (name, expected) in graph::layout(&self.graphs)

@@ -69,15 +69,6 @@ async fn tampered_bundles_change_nothing() {
         (with(&manifest, Some("{}")), "does not match its digest"),
         (with(chart, Some("chart")), "does not match its digest"),
         (with(&blob("layer"), None), "is missing from the bundle"),
-        (
-            with("sbom.cdx.json", Some("{}")),
-            "sbom.cdx.json: was altered",
-        ),
-        (
-            with("oci/index.json", Some("{}")),
-            "oci/index.json: was altered",
-        ),
-        (with("oci/oci-layout", None), "is missing from the bundle"),
         (with(chart, None), "is missing from the bundle"),
         (with(&blob("extra"), Some("extra")), "unexpected oci/blobs"),
         (
@@ -322,4 +313,50 @@ async fn manifest_with_a_false_size_leaves_the_old_file() {
     }
     assert_eq!(fs::read(gap.path("bundle.tar")).unwrap(), b"old");
     assert_eq!(gap.path("").read_dir().unwrap().count(), 1);
+}
+
+#[tokio::test]
+async fn files_for_other_tools_must_follow_from_the_packages() {
+    let gap = Gap::new().await;
+    let path = gap
+        .bundle(1, json!({ "images": [gap.image("app", &["a"]).await.0] }))
+        .await;
+    let good = entries(&path);
+    for (name, from, to, expected) in [
+        (
+            "sbom.cdx.json",
+            env!("CARGO_PKG_VERSION"),
+            "9.9.9",
+            "no error",
+        ),
+        (
+            "sbom.cdx.json",
+            "container",
+            "file",
+            "sbom.cdx.json: was altered",
+        ),
+        (
+            "oci/index.json",
+            "app",
+            "other",
+            "oci/index.json: was altered",
+        ),
+    ] {
+        let text = String::from_utf8_lossy(&good[name])
+            .replace(&format!("\"{from}\""), &format!("\"{to}\""));
+        let mut crafted = good.clone();
+        crafted.insert(
+            name.to_owned(),
+            text.replace(&format!("/{from}:"), &format!("/{to}:"))
+                .into(),
+        );
+        fs::write(&path, pack(&crafted)).unwrap();
+        assert_fails(
+            verify(&path, &gap.policy(), 9)
+                .await
+                .unwrap()
+                .check_derived_files(),
+            expected,
+        );
+    }
 }

@@ -95,6 +95,7 @@ impl Input {
             .map_err(failed)?
             .verify(&policy, now, &progress);
         let verified = with_progress("verifying", &mut context.out, &progress, verify).await?;
+        verified.check_derived_files().map_err(failed)?;
         context.warn(
             verified
                 .repositories()

@@ -77,7 +77,7 @@ async fn read(
         inputs.problem = Some(problem);
     }
     inputs.images.clone_from(&ctx.platform.images);
-    if inputs.images != ImageSettings::default() && !state.operator.supports(Feature::Images) {
+    if inputs.images != ImageSettings::default() && !ctx.backend.supports(Feature::Images) {
         let backend = &state.operator.backend;
         inputs.problem = Some(format!(
             "the {backend} backend cannot pin or check images; turn the operator's image settings off"

@@ -67,7 +67,7 @@ pub(crate) async fn run(
         Command::Repo(Repo::Remove { name }) => subscribe::remove(name, context).await?,
         Command::Repo(Repo::Index(arguments)) => index::run(arguments, extensions, context).await?,
         Command::Repo(Repo::Yank(arguments)) => {
-            Box::pin(yank::run(arguments, extensions, context)).await?
+            Box::pin(yank::run(arguments, extensions, context)).await?;
         }
         Command::Repo(Repo::Keygen { prefix }) => {
             let (private, public) = PrivateKey::generate()

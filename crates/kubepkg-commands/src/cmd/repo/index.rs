@@ -199,7 +199,7 @@ async fn start(
         if signing.allow_expired {
             return Err(CliError::other("--allow-expired applies only with --merge"));
         }
-        return Ok(Default::default());
+        return Ok((IndexBuilder::default(), None));
     };
     let Some(index) = published(url, &arguments.output, signing, keys, loader, context).await?
     else {
@@ -207,7 +207,7 @@ async fn start(
             "{} not found; starting a new index",
             redact_url(url)
         ));
-        return Ok(Default::default());
+        return Ok((IndexBuilder::default(), None));
     };
     Ok((
         IndexBuilder::merging(&index).map_err(CliError::other)?,

@@ -43,14 +43,14 @@ start_registry 5001
 origin=$!
 DIGEST=$(push_image "$STAGE/images/busybox" "$ORIGIN/upstream/tools:1" --plain-http | grep -o 'sha256:.*')
 kubepkg repo keygen release
-operator_digest=$(release 1.0.0 --operator-image localhost:5000/operator:1 | sed -n 's/.*--operator-digest //p')
+release 1.0.0
 release 1.1.0 --since 1.0.0.tar
 kill "$origin"
 wait "$origin" || true
 
 step import and install
-operator_image=$(import 1.0.0.tar --operator-digest "$operator_digest" | sed -n 's/^operator image: //p')
-kubepkg bootstrap --image "$operator_image" --host-network --set "mirror=$MIRROR,mirrorImages=true,imagePolicy=enforce"
+import 1.0.0.tar
+bootstrap --host-network --set "mirror=$MIRROR,mirrorImages=true,imagePolicy=enforce"
 kubepkg repo add main "$MIRROR/repositories/main" --public-key release.pub
 kubepkg install web --yes --wait
 says 1.0.0
@@ -58,7 +58,7 @@ says 1.0.0
 step move the tag and upgrade
 mirrored=localhost:5000/mirror/${ORIGIN/:/-}/upstream/tools:1
 import 1.1.0.tar
-push_image "$STAGE/images/operator" "$mirrored"
+push_image "$STAGE/images/pause" "$mirrored"
 kubepkg upgrade web --yes --wait
 says 1.1.0
 eventually prints "$mirrored@$DIGEST" kubectl -n web get pods -o 'jsonpath={.items[*].spec.containers[0].image}'

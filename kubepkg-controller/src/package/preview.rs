@@ -119,6 +119,8 @@ pub async fn predict(ctx: &Context, request: PreviewRequest) -> Result<Preview, 
     } else {
         Vec::new()
     };
+    // A revision needs an owner, which a Package that is not stored yet could not be.
+    package.metadata.uid.get_or_insert_with(|| "preview".into());
     let source = source.map(Ok);
     let mut state = observe::state_of(
         ctx,

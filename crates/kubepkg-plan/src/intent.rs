@@ -323,6 +323,14 @@ impl Intent {
             .changes
             .iter()
             .filter(|c| c.before.is_none() && view.is_installed(&c.package));
+        // Once an adoption has succeeded, removing its package would uninstall what ran before the plan.
+        let has_adopted = |c: &&Change| {
+            c.after.annotations.contains_key(keys::ADOPT) && view.running(&c.package).is_some()
+        };
+        if let Some(Change { package, .. }) = added.clone().find(has_adopted) {
+            let outcome = format!("not undone, because {package} has adopted its releases");
+            return end(Stage::Failed, &outcome);
+        }
         let mut added: Vec<&str> = added.map(|change| change.package.as_str()).collect();
         // The intent goes with its leader.
         added.sort_by_key(|name| *name == leader);

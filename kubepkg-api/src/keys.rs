@@ -20,6 +20,8 @@ pub const DEPENDENCY: &str = "kubepkg.dev/dependency";
 pub const DESIRED_DIGEST: &str = "kubepkg.dev/desired-digest";
 /// On a PackageRevision: `"true"` once its pre-upgrade hooks succeeded.
 pub const HOOKS_DONE: &str = "kubepkg.dev/hooks-done";
+/// In the `Chart.yaml` of a built chart: the upstream chart's version, which templates see as `.Chart.Version`.
+pub const UPSTREAM_VERSION: &str = "kubepkg.dev/upstream-version";
 /// On a PackageSource: `"true"` keeps platform values away from the package.
 pub const SKIP_PLATFORM_VALUES: &str = "kubepkg.dev/skip-platform-values";
 /// On a release: comma-joined values files.

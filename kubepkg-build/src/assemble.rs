@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use kubepkg_api::keys;
 use kubepkg_helm::{Chart, ChartLimits};
 use kubepkg_source::tree::Tree;
 use serde_json::{Map, Value, json};
@@ -11,7 +12,7 @@ use crate::manifest::{self, Object};
 use crate::recipe::format;
 
 pub(crate) const CHART_FILE: &str = "Chart.yaml";
-const VALUES_FILE: &str = "values.yaml";
+pub(crate) const VALUES_FILE: &str = "values.yaml";
 pub(crate) const WRAPPER_FILE: &str = "templates/manifests.yaml";
 
 /// Prints the manifests without evaluating them. Changing this text changes the digest of every wrapped chart.
@@ -21,6 +22,8 @@ const TEMPLATE: &str =
 /// Applies a chart's `exclude` and `patches` and records which of them matched.
 pub(crate) struct Assembler<'a> {
     chart: &'a format::Chart,
+    /// The recipe's `spec.format`.
+    format: u32,
     used_excludes: BTreeSet<usize>,
     used_patches: BTreeSet<usize>,
     /// Where objects without a namespace are installed.
@@ -32,9 +35,10 @@ pub(crate) struct Assembler<'a> {
 }
 
 impl<'a> Assembler<'a> {
-    pub(crate) fn new(chart: &'a format::Chart, namespace: Option<&'a str>) -> Self {
+    pub(crate) fn new(chart: &'a format::Chart, format: u32, namespace: Option<&'a str>) -> Self {
         Self {
             chart,
+            format,
             namespace,
             definitions: BTreeMap::new(),
             used_excludes: BTreeSet::new(),
@@ -73,7 +77,7 @@ impl<'a> Assembler<'a> {
                 self.edit_crds(files)?
             }
         };
-        merge_values(&mut files, self.chart.values.clone())?;
+        merge_values(&mut files, &self.chart.values, self.format)?;
         Ok(files)
     }
 
@@ -259,25 +263,47 @@ fn write_objects(chart: &mut Tree, path: &str, objects: &[Object]) -> Result<(),
 }
 
 /// Merges `values` over the chart's `values.yaml`.
-pub(crate) fn merge_values(chart: &mut Tree, values: Map<String, Value>) -> Result<(), Cause> {
-    if values.is_empty() {
-        return Ok(());
+pub(crate) fn merge_values(
+    chart: &mut Tree,
+    values: &Map<String, Value>,
+    format: u32,
+) -> Result<(), Cause> {
+    if format >= 2 || values.is_empty() {
+        return crate::defaults::apply(chart, values);
     }
     let defaults = chart.get(VALUES_FILE).cloned().unwrap_or_default();
     let mut merged =
         kubepkg_yaml::load_values(&defaults).map_err(|error| format!("{VALUES_FILE}: {error}"))?;
-    kubepkg_yaml::merge(&mut merged, values);
+    kubepkg_yaml::merge(&mut merged, values.clone());
     Ok(chart.insert(VALUES_FILE, kubepkg_yaml::to_yaml(&merged.into())?)?)
 }
 
-/// Sets the name and version in `Chart.yaml`.
-pub(crate) fn rename(chart: &mut Tree, name: &str, version: &str) -> Result<(), Cause> {
+/// Sets the version in `Chart.yaml`, which Flux requires to be the tag. With a `name` the chart is renamed. Without,
+/// it keeps its name and records its own version, for [`as_rendered`].
+pub(crate) fn relabel(chart: &mut Tree, name: Option<&str>, version: &str) -> Result<(), Cause> {
     let text = chart.get(CHART_FILE).ok_or("the chart has no Chart.yaml")?;
     let mut metadata =
         kubepkg_yaml::read_values(text).map_err(|error| format!("{CHART_FILE}: {error}"))?;
-    metadata.insert("name".to_owned(), name.into());
+    if let Some(name) = name {
+        metadata.insert("name".to_owned(), name.into());
+    } else {
+        let own = as_rendered(load(chart)?).metadata.version;
+        let annotations = json!({ keys::UPSTREAM_VERSION: own });
+        kubepkg_yaml::merge(
+            &mut metadata,
+            Map::from_iter([("annotations".to_owned(), annotations)]),
+        );
+    }
     metadata.insert("version".to_owned(), version.into());
     Ok(chart.insert(CHART_FILE, kubepkg_yaml::to_yaml(&metadata.into())?)?)
+}
+
+/// A built chart as the helm backend renders it: with its upstream version.
+pub(crate) fn as_rendered(mut chart: Chart) -> Chart {
+    if let Some(version) = chart.metadata.annotations.remove(keys::UPSTREAM_VERSION) {
+        chart.metadata.version = version;
+    }
+    chart
 }
 
 pub(crate) fn load(files: &Tree) -> Result<Chart, Cause> {

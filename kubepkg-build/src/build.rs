@@ -11,6 +11,7 @@ use crate::builder::Builder;
 use crate::disk;
 use crate::error::{BuildError, Cause, Diagnostic};
 use crate::image::Image;
+use crate::manifest;
 use crate::package::{BuiltChart, BuiltPackage};
 use crate::plugin::NoMatch;
 use crate::pointer::child;
@@ -50,8 +51,11 @@ impl Builder {
             let at = |field: &str| recipe.at(&format!("/spec/charts/{name}{field}"));
             let overlay =
                 read_overlay(recipe, chart).map_err(|error| at("/overlay").error(error))?;
-            let mut assembler =
-                Assembler::new(chart, recipe.namespace(|component| component.path == *name));
+            let mut assembler = Assembler::new(
+                chart,
+                recipe.format(),
+                recipe.namespace(|component| component.path == *name),
+            );
             let mut matched_steps = BTreeSet::new();
             for Stage { suffix, inputs } in
                 stages::of(chart, &sources).map_err(|error| at("/from").error(error))?
@@ -80,9 +84,18 @@ impl Builder {
                         Err(error) => return Err(at(&format!("/steps/{index}")).error(error)),
                     }
                 }
+                let upstream = inputs
+                    .iter()
+                    .find(|(_, it)| it.get(assemble::CHART_FILE).is_some());
                 built.charts.push(
-                    finish(recipe, &full_name, files, &assembler)
-                        .map_err(|error| at("").error(error))?,
+                    finish(
+                        recipe,
+                        &full_name,
+                        files,
+                        upstream.map(|(_, it)| *it),
+                        &assembler,
+                    )
+                    .map_err(|error| at("").error(error))?,
                 );
             }
             unmatched.extend(
@@ -183,6 +196,11 @@ fn source_warnings(recipe: &Recipe, sources: &Sources<'_>) -> Vec<Diagnostic> {
                 .iter()
                 .map(|warning| at().diagnostic(warning)),
         );
+        if let Some(files) = left_out(&output.files) {
+            warnings.push(at().diagnostic(format!(
+                "{files} will not be installed; manifests must end in .yaml or .yml"
+            )));
+        }
         if !recipe
             .components()
             .any(|component| recipe.uses(component, name))
@@ -191,6 +209,24 @@ fn source_warnings(recipe: &Recipe, sources: &Sources<'_>) -> Vec<Diagnostic> {
         }
     }
     warnings
+}
+
+/// The files of a source that look like manifests, but whose names keep them from being read as such.
+fn left_out(files: &Tree) -> Option<String> {
+    let is_chart = files.get(assemble::CHART_FILE).is_some();
+    let skipped = files.iter().filter(|(path, content)| {
+        let is_read = if is_chart {
+            let is_json = std::path::Path::new(path)
+                .extension()
+                .is_some_and(|end| end == "json");
+            !path.starts_with("crds/") || is_json || manifest::is_yaml(&path.to_lowercase())
+        } else {
+            manifest::is_yaml(path)
+        };
+        !is_read && manifest::parse(path, content).is_ok_and(|objects| !objects.is_empty())
+    });
+    let names: Vec<_> = skipped.map(|(path, _)| path).collect();
+    (!names.is_empty()).then(|| names.join(", "))
 }
 
 fn read_overlay(recipe: &Recipe, chart: &format::Chart) -> Result<Tree, Cause> {
@@ -218,9 +254,15 @@ fn finish(
     recipe: &Recipe,
     name: &str,
     mut content: Tree,
+    upstream: Option<&Tree>,
     assembler: &Assembler<'_>,
 ) -> Result<BuiltChart, Cause> {
-    assemble::rename(&mut content, name, &recipe.chart_version())?;
+    let renames = upstream.is_none() || recipe.format() < 2;
+    assemble::relabel(
+        &mut content,
+        renames.then_some(name),
+        &recipe.chart_version(),
+    )?;
     let chart = assemble::load(&content)?;
     let missing = chart.missing_dependencies();
     if !missing.is_empty() {
@@ -233,7 +275,11 @@ fn finish(
     let mut files = Tree::default();
     files.graft(name, &content)?;
     Ok(BuiltChart {
-        chart,
+        name: name.to_owned(),
+        metadata: chart.metadata.clone(),
+        chart: assemble::as_rendered(chart),
+        // An overlay may complete a source that is not a valid chart by itself.
+        upstream: upstream.and_then(|files| assemble::load(files).ok()),
         files,
         origins: assembler.origins.clone(),
     })

@@ -135,7 +135,7 @@ impl Builder {
             version: recipe.spec.version.clone(),
             recipe_dir: std::path::absolute(&recipe.dir)?,
             namespace: recipe.namespace(is_user).map(str::to_owned),
-            format: recipe.spec.format.unwrap_or(1),
+            format: recipe.format(),
             timeout: self.timeout,
             source_options: self.options.clone(),
         })

@@ -15,6 +15,8 @@ use crate::manifest::{self, Object};
 pub(crate) struct Contents {
     pub crds: BTreeMap<String, String>,
     pub images: BTreeMap<Image, String>,
+    /// Image fields that are no valid references, as when values are left to the user.
+    pub invalid_images: Vec<String>,
     pub has_crds_dir: bool,
     /// Why the templates did not render. Only `crds/` was read then.
     pub render_error: Option<String>,
@@ -38,26 +40,23 @@ impl Contents {
         for file in crd_files {
             objects.extend(manifest::parse(&file.path, &file.data)?);
         }
-        contents.add(&objects, origins)?;
+        contents.add(&objects, origins);
         Ok(contents)
     }
 
-    pub(crate) fn add(
-        &mut self,
-        objects: &[Object],
-        origins: &BTreeMap<String, String>,
-    ) -> Result<(), Cause> {
+    pub(crate) fn add(&mut self, objects: &[Object], origins: &BTreeMap<String, String>) {
         for object in objects {
             let origin = origins.get(&object.id()).unwrap_or(&object.origin);
             if object.is_crd() {
                 self.crds.insert(object.name().to_owned(), origin.clone());
             }
             for (_, text) in image::in_object(&object.value) {
-                let image = Image::parse(&text).map_err(|error| format!("{origin}: {error}"))?;
-                self.images.entry(image).or_insert_with(|| origin.clone());
+                match Image::parse(&text) {
+                    Ok(image) => drop(self.images.entry(image).or_insert_with(|| origin.clone())),
+                    Err(error) => self.invalid_images.push(format!("{origin}: {error}")),
+                }
             }
         }
-        Ok(())
     }
 }
 
@@ -72,7 +71,7 @@ fn render(chart: &Chart) -> Result<Rendered, RenderError> {
     )
 }
 
-fn rendered_objects(rendered: &Rendered) -> Result<Vec<Object>, Cause> {
+pub(crate) fn rendered_objects(rendered: &Rendered) -> Result<Vec<Object>, Cause> {
     let hooks = rendered
         .hook_places
         .iter()
@@ -123,9 +122,10 @@ pub(crate) fn default_values(chart: &Chart) -> serde_json::Value {
 pub fn chart_images(archive: &[u8]) -> Result<Vec<String>, BuildError> {
     let chart = Chart::load_archive(archive, &ChartLimits::default())
         .map_err(|error| BuildError::input("invalid chart", error))?;
-    let contents = Contents::of(&chart, &BTreeMap::new())
+    let chart = crate::assemble::as_rendered(chart);
+    let mut contents = Contents::of(&chart, &BTreeMap::new())
         .map_err(|error| BuildError::input(chart.name(), error))?;
-    match contents.render_error {
+    match contents.render_error.or(contents.invalid_images.pop()) {
         Some(error) => Err(BuildError::input(chart.name(), error)),
         None => Ok(contents.images.keys().map(ToString::to_string).collect()),
     }

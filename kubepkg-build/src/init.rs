@@ -1,9 +1,12 @@
 //! Starting a recipe from an upstream chart or manifests, with every source pinned.
 
+mod local;
+
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use kubepkg_api::{ChartRef, PackageName, Version, keys};
+use kubepkg_source::tree::Tree;
 
 use crate::builder::Builder;
 use crate::contents::Contents;
@@ -13,6 +16,7 @@ use crate::manifest::{self, Object};
 use crate::recipe::edit::scalar;
 use crate::recipe::format::FileUrl;
 use crate::recipe::{FILE_NAME, Recipe};
+use crate::update::at_version;
 use crate::{assemble, sources};
 
 /// What a new recipe packages.
@@ -21,7 +25,9 @@ use crate::{assemble, sources};
 pub enum Upstream {
     /// A published chart. Its version may be a constraint, or empty for the newest.
     Chart(ChartRef),
-    /// The URLs of manifest files.
+    /// A chart directory or archive on disk. It is copied into the recipe's directory, unless it is there.
+    LocalChart(PathBuf),
+    /// The URLs of manifest files, or the paths of files and directories, which are copied likewise.
     Manifests(Vec<String>),
 }
 
@@ -32,8 +38,10 @@ pub struct InitOptions {
     /// The package name. Default: the name of the directory.
     pub name: Option<String>,
     /// The package version. Default: the chart's `appVersion`, else its version. Required for manifests.
+    /// For a published chart without a version, it selects the chart with that version or `appVersion`, if there is one.
     pub version: Option<String>,
-    /// The install namespace. Default: the first Namespace in the manifests, else the package name.
+    /// The install namespace. Default: the first Namespace in the manifests, else the one that most of them name, else
+    /// the package name.
     pub namespace: Option<String>,
     /// The description. Default: the chart's.
     pub description: Option<String>,
@@ -54,6 +62,8 @@ struct Outline {
     exclude: Vec<String>,
     contents: Contents,
     images: Vec<String>,
+    /// Copies of local sources.
+    files: Tree,
 }
 
 impl Builder {
@@ -83,7 +93,9 @@ impl Builder {
             outline.images = images.iter().map(ToString::to_string).collect();
             outline.images.dedup();
         }
-        Recipe::parse(dir, &outline.text(&self.group.api_version()))
+        let mut recipe = Recipe::parse(dir, &outline.text(&self.group.api_version()))?;
+        recipe.new_files = outline.files;
+        Ok(recipe)
     }
 
     async fn outline(
@@ -109,12 +121,19 @@ impl Builder {
             ..Outline::default()
         };
         match upstream {
-            Upstream::Chart(chart) => Box::pin(self.add_chart(&mut outline, chart)).await?,
+            Upstream::Chart(chart) => {
+                let version = Box::pin(self.select(chart, options.version.as_deref())).await?;
+                Box::pin(self.add_chart(&mut outline, &at_version(chart, &version))).await?;
+            }
+            Upstream::LocalChart(path) => {
+                let files = outline.add_local_chart(&dir, path)?;
+                outline.describe(&files)?;
+            }
             Upstream::Manifests(_) if options.version.is_none() => {
                 return Err("a version is required for manifests".into());
             }
             Upstream::Manifests(urls) => {
-                let objects = Box::pin(self.add_manifests(&mut outline, urls)).await?;
+                let objects = Box::pin(self.add_manifests(&mut outline, &dir, urls)).await?;
                 outline.drop_namespaces(&objects, options);
             }
         }
@@ -123,23 +142,29 @@ impl Builder {
         Ok(outline)
     }
 
-    async fn add_chart(&self, outline: &mut Outline, wanted: &ChartRef) -> Result<(), Cause> {
-        wanted.location()?;
-        let exact = ChartRef {
-            version: self.charts.resolve(wanted).await?,
-            ..wanted.clone()
-        };
-        let fetched = self.charts.fetch(&exact).await?;
-        let chart = assemble::load(&assemble::unpack_chart(&fetched.bytes)?)?;
-        outline.contents = Contents::of(&chart, &BTreeMap::new())?;
-        let metadata = chart.metadata;
-        let use_app_version = Version::parse_published(&metadata.app_version).is_ok();
-        outline.version = if use_app_version {
-            metadata.app_version
-        } else {
-            metadata.version
-        };
-        (outline.description, outline.home) = (metadata.description, metadata.home);
+    /// The chart version. As with Helm, `version` is first taken to mean it.
+    async fn select(&self, chart: &ChartRef, version: Option<&str>) -> Result<String, Cause> {
+        chart.location()?;
+        if let Some(version) = version.filter(|_| chart.version.is_empty()) {
+            let version = version.trim_start_matches('v');
+            let listed = self.charts.versions(chart).await;
+            let listed = listed.unwrap_or_else(|_| vec![version.to_owned()]);
+            if let Some(found) = listed
+                .iter()
+                .find(|it| it.trim_start_matches('v') == version)
+            {
+                return Ok(found.clone());
+            }
+            if let Ok(found) = self.chart_for(chart, version).await {
+                return Ok(found);
+            }
+        }
+        Ok(self.charts.resolve(chart).await?)
+    }
+
+    async fn add_chart(&self, outline: &mut Outline, exact: &ChartRef) -> Result<(), Cause> {
+        let fetched = self.charts.fetch(exact).await?;
+        outline.describe(&assemble::unpack_chart(&fetched.bytes)?)?;
         outline.sources.push((
             "upstream".to_owned(),
             vec![
@@ -156,55 +181,97 @@ impl Builder {
     async fn add_manifests(
         &self,
         outline: &mut Outline,
-        urls: &[String],
+        dir: &Path,
+        locations: &[String],
     ) -> Result<Vec<Object>, Cause> {
         let mut objects = Vec::new();
-        for url in urls {
-            let url = FileUrl::parse(url)?;
-            let file = self
-                .charts
-                .remote()
-                .get_file(&url.text, MAX_SOURCE_BYTES, None)
-                .await?;
+        for location in locations {
+            let (name, files) = if location.contains("://") {
+                self.add_url(outline, location).await?
+            } else {
+                (
+                    location.clone(),
+                    outline.add_local_manifests(dir, location.as_ref())?,
+                )
+            };
             let count = objects.len();
-            for (path, content) in sources::files_of(&url, file.bytes().clone(), "")?
-                .iter()
-                .filter(|(path, _)| manifest::is_yaml(path))
-            {
+            for (path, content) in files.iter().filter(|(path, _)| manifest::is_yaml(path)) {
                 objects.extend(manifest::parse(path, content)?);
             }
             if objects.len() == count {
-                return Err(format!("{} contains no manifests", url.file_name).into());
+                return Err(format!("{name} contains no manifests").into());
             }
-            let stem = url
-                .file_name
-                .rsplit_once('.')
-                .map_or(url.file_name.as_str(), |(stem, _)| stem);
-            let (mut name, mut number) = (stem.to_owned(), 1);
-            while outline.sources.iter().any(|(taken, _)| *taken == name) {
-                number += 1;
-                name = format!("{stem}-{number}");
-            }
-            let lines = vec![
-                format!("url: {}", scalar(&url.text)),
-                format!("sha256: {}", scalar(file.digest().hex())),
-            ];
-            outline.sources.push((name, lines));
         }
-        outline.contents.add(&objects, &BTreeMap::new())?;
+        outline.contents.add(&objects, &BTreeMap::new());
         Ok(objects)
+    }
+
+    /// Returns the name of the download and its files.
+    async fn add_url(&self, outline: &mut Outline, url: &str) -> Result<(String, Tree), Cause> {
+        let url = FileUrl::parse(url)?;
+        let remote = self.charts.remote();
+        let file = remote.get_file(&url.text, MAX_SOURCE_BYTES, None).await?;
+        let stem = url
+            .file_name
+            .rsplit_once('.')
+            .map_or(url.file_name.as_str(), |(stem, _)| stem);
+        let lines = vec![
+            format!("url: {}", scalar(&url.text)),
+            format!("sha256: {}", scalar(file.digest().hex())),
+        ];
+        outline.sources.push((outline.free_name(stem), lines));
+        let files = sources::files_of(&url, file.bytes().clone(), "")?;
+        Ok((url.file_name, files))
     }
 }
 
 impl Outline {
+    fn free_name(&self, stem: &str) -> String {
+        let (mut name, mut number) = (stem.to_owned(), 1);
+        while self.sources.iter().any(|(taken, _)| *taken == name) {
+            number += 1;
+            name = format!("{stem}-{number}");
+        }
+        name
+    }
+
+    /// Takes the version, description and contents from a chart.
+    fn describe(&mut self, files: &Tree) -> Result<(), Cause> {
+        let chart = assemble::as_rendered(assemble::load(files)?);
+        self.contents = Contents::of(&chart, &BTreeMap::new())?;
+        let metadata = chart.metadata;
+        let use_app_version = Version::parse_published(&metadata.app_version).is_ok();
+        self.version = if use_app_version {
+            metadata.app_version
+        } else {
+            metadata.version
+        };
+        (self.description, self.home) = (metadata.description, metadata.home);
+        Ok(())
+    }
+
     /// Excludes Namespaces, except those that hold objects and that kubepkg will not create.
     fn drop_namespaces(&mut self, objects: &[Object], options: &InitOptions) {
         let namespaces: Vec<_> = objects
             .iter()
             .filter(|object| object.value["kind"] == "Namespace")
             .collect();
-        if let (None, Some(first)) = (&options.namespace, namespaces.first()) {
-            first.name().clone_into(&mut self.namespace);
+        let mut named = BTreeMap::new();
+        for name in objects
+            .iter()
+            .filter_map(|it| it.value["metadata"]["namespace"].as_str())
+        {
+            *named.entry(name).or_insert(0) += 1;
+        }
+        named.remove("");
+        // One that every cluster has need not be created.
+        let rank = |(name, count): &(&str, u32)| {
+            (*name != "default" && !name.starts_with("kube-"), *count)
+        };
+        let usual = named.into_iter().max_by_key(rank).map(|(name, _)| name);
+        let own = namespaces.first().map(|first| first.name()).or(usual);
+        if let (None, Some(own)) = (&options.namespace, own) {
+            own.clone_into(&mut self.namespace);
         }
         self.privileged = namespaces.iter().any(|namespace| {
             namespace.name() == self.namespace
@@ -263,7 +330,7 @@ impl Outline {
                 )
             }),
         );
-        let unrendered = lines(4, self.contents.render_error.is_some().then(|| "# TODO the chart needs values to render; set them, then list its CRDs and images".to_owned()));
+        let unrendered = lines(4, (self.contents.render_error.is_some() || !self.contents.invalid_images.is_empty()).then(|| "# TODO the chart needs values to render; set them, then list its CRDs and images".to_owned()));
         let (crds, images) = (list(self.contents.crds.keys()), list(self.images.iter()));
         let install = lines(
             14,

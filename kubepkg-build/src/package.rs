@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use kubepkg_api::Digest;
 use kubepkg_api::v1::PackageSource;
-use kubepkg_helm::Chart;
+use kubepkg_helm::{Chart, Metadata};
 use kubepkg_source::tree::Tree;
 
 use crate::contents::Contents;
@@ -74,7 +74,13 @@ impl BuiltPackage {
 /// One chart of a built package.
 #[derive(Clone, Debug)]
 pub struct BuiltChart {
+    pub(crate) name: String,
+    /// `Chart.yaml` as it is published.
+    pub(crate) metadata: Metadata,
+    /// The chart as the helm backend renders it.
     pub(crate) chart: Chart,
+    /// The source, if it is a chart.
+    pub(crate) upstream: Option<Chart>,
     pub(crate) files: Tree,
     /// The upstream file and line of wrapped objects.
     pub(crate) origins: BTreeMap<String, String>,
@@ -85,9 +91,17 @@ impl BuiltChart {
         recipe.at(&format!("/spec/charts/{}", self.name()))
     }
 
-    /// The name of the chart in the recipe and in its `Chart.yaml`.
+    /// The templates without any action, by the paths that rendering gives them.
+    pub(crate) fn static_templates(&self) -> impl Iterator<Item = String> {
+        let templates = self.chart.templates.iter();
+        templates
+            .filter(|file| !file.data.windows(2).any(|pair| pair == b"{{"))
+            .map(|file| format!("{}/{}", self.chart.name(), file.name))
+    }
+
+    /// The name of the chart in the recipe and in the registry.
     pub fn name(&self) -> &str {
-        self.chart.name()
+        &self.name
     }
 
     /// The content of the chart archive: every path starts with the chart's name.

@@ -128,7 +128,7 @@ impl Artifact {
             source: home.cloned().unwrap_or_default(),
             revision: package.source.spec.version.clone(),
         };
-        let config = serde_json::to_vec(&chart.chart.metadata)?;
+        let config = serde_json::to_vec(&chart.metadata)?;
         Self::new(
             [media_type::CHART_CONFIG, media_type::CHART_LAYER],
             config.into(),
@@ -230,10 +230,7 @@ impl Builder {
         };
         let (mut pins, queued) = (BTreeMap::new(), uploads.len());
         for chart in &package.charts {
-            let (name, version) = (
-                chart.name().to_owned(),
-                chart.chart.metadata.version.clone(),
-            );
+            let (name, version) = (chart.name().to_owned(), chart.metadata.version.clone());
             let reference = location
                 .reference(&name, &version)
                 .map_err(|error| BuildError::input(&repository, error))?;

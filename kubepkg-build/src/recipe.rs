@@ -8,7 +8,8 @@ mod schema;
 
 use std::path::{Path, PathBuf};
 
-use kubepkg_api::Component;
+use kubepkg_api::{ChartRef, Component};
+use kubepkg_source::tree::Tree;
 use serde_json::Value;
 
 use self::document::Document;
@@ -27,6 +28,8 @@ pub struct Recipe {
     pub(crate) document: Document,
     pub(crate) metadata: format::Metadata,
     pub(crate) spec: format::Spec,
+    /// The copies of local sources that belong to a new recipe.
+    pub(crate) new_files: Tree,
 }
 
 impl Recipe {
@@ -58,6 +61,7 @@ impl Recipe {
             document,
             metadata: file.metadata,
             spec: file.spec,
+            new_files: Tree::default(),
         })
     }
 
@@ -115,16 +119,30 @@ impl Recipe {
         format!("{release}-{}{metadata}", self.spec.build)
     }
 
+    /// The published charts among the sources, by source name.
+    pub fn upstream_charts(&self) -> impl Iterator<Item = (&str, &ChartRef)> {
+        let sources = self.spec.sources.iter();
+        sources.filter_map(|(name, source)| match source {
+            format::Source::Chart(chart) => Some((name.as_str(), chart)),
+            _ => None,
+        })
+    }
+
+    pub(crate) fn format(&self) -> u32 {
+        self.spec.format.unwrap_or(1)
+    }
+
     /// The text of the recipe.
     pub fn text(&self) -> &str {
         &self.document.text
     }
 
-    /// Writes `recipe.yaml` atomically and returns its path.
+    /// Writes `recipe.yaml` atomically and returns its path. The local sources of a new recipe are copied first.
     ///
     /// # Errors
     /// The file cannot be written.
     pub fn save(&self) -> Result<PathBuf, BuildError> {
+        self.new_files.write_dir(&self.dir)?;
         disk::write(&self.dir, FILE_NAME, self.text())
     }
 

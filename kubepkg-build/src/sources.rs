@@ -1,15 +1,13 @@
 //! Fetching the sources of a recipe and checking their pins.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt};
 use kubepkg_api::{ChartRef, Digest};
-use kubepkg_helm::IgnoreRules;
 use kubepkg_source::tree::Tree;
 
-use crate::assemble::{CHART_FILE, unpack_chart};
+use crate::assemble::unpack_chart;
 use crate::builder::{Builder, CONCURRENCY};
 use crate::disk::{self, MAX_SOURCE_BYTES};
 use crate::error::{BuildError, Cause};
@@ -55,7 +53,10 @@ impl Builder {
                 files_of(url, self.download(url, sha256).await?, path)?
             }
             Source::Chart(chart) => unpack_chart(&self.chart_archive(chart).await?)?,
-            Source::Dir(dir) => read_source_dir(&recipe.dir, dir)?,
+            Source::Dir(dir) => {
+                let root = disk::confine(&recipe.dir, dir.as_ref())?;
+                return crate::local::read_dir(&root, &recipe.dir);
+            }
             Source::Plugin(used) => {
                 let call = self.call(recipe, used, |component| recipe.uses(component, name))?;
                 return call
@@ -119,22 +120,4 @@ pub(crate) fn files_of(url: &FileUrl, content: Bytes, path: &str) -> Result<Tree
         content,
     )?;
     Ok(files)
-}
-
-/// Reads a `dir` source. A chart's `.helmignore` applies, as in `helm package`.
-fn read_source_dir(recipe_dir: &Path, dir: &str) -> Result<Tree, Cause> {
-    let root = disk::confine(recipe_dir, dir.as_ref())?;
-    let ignore_file = root.join(".helmignore");
-    let has_rules =
-        root.join(CHART_FILE).exists() && ignore_file.exists() && !ignore_file.is_symlink();
-    let rules = if has_rules {
-        disk::read(&ignore_file, 1 << 20)?
-    } else {
-        Vec::new()
-    };
-    let rules = IgnoreRules::parse(&rules)?.with_defaults();
-    let is_recipe_dir = root == recipe_dir.canonicalize()?;
-    Ok(Tree::read_dir(&root, |path, is_dir| {
-        rules.ignores(path, is_dir) || (is_recipe_dir && path == crate::recipe::FILE_NAME)
-    })?)
 }

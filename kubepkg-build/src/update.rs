@@ -1,5 +1,7 @@
 //! Moving a recipe to another upstream version: new pins for sources and images, and a report of what changed.
 
+mod latest;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use kubepkg_api::{ChartRef, Version};
@@ -17,6 +19,7 @@ use crate::recipe::format::Source;
 use crate::recipe::{IMAGES, Recipe};
 use crate::version;
 
+const CRDS: &str = "/spec/package/crds";
 /// How many versions of a chart are downloaded in search of an `appVersion`.
 const MAX_CHARTS_SEARCHED: usize = 50;
 
@@ -40,13 +43,15 @@ pub struct Update {
     pub recipe: Recipe,
     /// The sources that have a new pin.
     pub sources: Vec<String>,
+    /// The charts that moved, each as `NAME OLD -> NEW`.
+    pub charts: Vec<String>,
     /// Entries added to `package.images`.
     pub images_added: Vec<String>,
     /// Entries removed from `package.images`.
     pub images_removed: Vec<String>,
-    /// CRDs that the charts ship and `package.crds` lacks.
+    /// CRDs that were added to `package.crds`.
     pub crds_added: Vec<String>,
-    /// CRDs in `package.crds` that the charts no longer ship.
+    /// CRDs that were removed from `package.crds`, because the charts no longer ship them.
     pub crds_removed: Vec<String>,
     /// Patches and excludes that no longer match. The recipe does not build until they are fixed.
     pub unmatched: Vec<Diagnostic>,
@@ -92,11 +97,7 @@ impl Builder {
             )
             .await?;
         }
-        if to == old.version() && document.text != old.text() {
-            document.set("/spec/build", old.spec.build.saturating_add(1))?;
-        }
-        let recipe = Recipe::parse(&old.dir, &document.text)?;
-        let (declared, images) = (&old.spec.package, &recipe.spec.package.images);
+        let declared = &old.spec.package;
         let dropped = |crd: &&String| {
             rendered
                 && !after.crds.contains_key(*crd)
@@ -104,7 +105,28 @@ impl Builder {
                     .as_ref()
                     .is_none_or(|before| before.crds.contains_key(*crd))
         };
+        let crds_added = missing_from(&declared.crds, after.crds.keys());
+        for crd in &crds_added {
+            document.append(CRDS, "/spec/package/variants", crd)?;
+        }
+        for (index, crd) in declared.crds.iter().enumerate().rev() {
+            if dropped(&crd) {
+                document.remove(CRDS, index)?;
+            }
+        }
+        if to == old.version() && document.text != old.text() {
+            document.set("/spec/build", old.spec.build.saturating_add(1))?;
+        }
+        let recipe = Recipe::parse(&old.dir, &document.text)?;
+        let (images, charts) = (&recipe.spec.package.images, moved_charts(old, &recipe));
         let mut warnings = leftovers(&recipe, old.version());
+        if to == old.version() {
+            warnings.extend(charts.iter().map(|chart| {
+                recipe.at("/spec/build").diagnostic(format!(
+                    "chart {chart} is only a new build of {to}; clusters take it unasked, even if they pin the version"
+                ))
+            }));
+        }
         warnings.extend(replaced_upstream(old, &recipe, &sources));
         warnings.extend(
             after
@@ -114,9 +136,10 @@ impl Builder {
         );
         Ok(Update {
             sources,
+            charts,
             images_added: missing_from(&declared.images, images.iter()),
             images_removed: missing_from(images, declared.images.iter()),
-            crds_added: missing_from(&declared.crds, after.crds.keys()),
+            crds_added,
             crds_removed: declared.crds.iter().filter(dropped).cloned().collect(),
             unmatched: unmatched
                 .into_iter()
@@ -212,6 +235,8 @@ impl Builder {
                     .or_else(|| replace(&chart.version))
                 {
                     Some(version) => version,
+                    // Another chart for the same version would be a build that clusters take unasked.
+                    None if to == old.version() => chart.version.clone(),
                     None if self.app_version(chart).await? == old.version() => {
                         self.chart_for(chart, to).await?
                     }
@@ -252,7 +277,11 @@ impl Builder {
     }
 
     /// The newest version of a chart that packages `app_version`. Prereleases are tried last.
-    async fn chart_for(&self, chart: &ChartRef, app_version: &str) -> Result<String, Cause> {
+    pub(crate) async fn chart_for(
+        &self,
+        chart: &ChartRef,
+        app_version: &str,
+    ) -> Result<String, Cause> {
         let mut versions = self.charts.versions(chart).await?;
         versions.truncate(MAX_CHARTS_SEARCHED);
         versions.sort_by_key(|version| {
@@ -342,7 +371,7 @@ impl Builder {
     }
 }
 
-fn at_version(chart: &ChartRef, version: &str) -> ChartRef {
+pub(crate) fn at_version(chart: &ChartRef, version: &str) -> ChartRef {
     ChartRef {
         version: version.to_owned(),
         digest: String::new(),
@@ -354,12 +383,26 @@ fn missing_from<'a>(list: &[String], items: impl Iterator<Item = &'a String>) ->
     items.filter(|item| !list.contains(item)).cloned().collect()
 }
 
-/// Corrects the line of a diagnostic below a list of images that has grown or shrunk.
+fn moved_charts(old: &Recipe, new: &Recipe) -> Vec<String> {
+    let pairs = old.upstream_charts().zip(new.upstream_charts());
+    pairs
+        .filter(|((_, old), (_, new))| old.version != new.version)
+        .map(|((_, old), (_, new))| format!("{} {} -> {}", new.name, old.version, new.version))
+        .collect()
+}
+
+/// Corrects the line of a diagnostic below lists of images and CRDs that have grown or shrunk.
 fn relocate(mut found: Diagnostic, before: &Recipe, after: &Recipe) -> Diagnostic {
     let Location { line, .. } = &mut found.location;
-    if *line > before.at(IMAGES).line {
-        *line =
-            (*line + after.text().lines().count()).saturating_sub(before.text().lines().count());
+    let mut places = before.document.yaml.iter();
+    if let Some((pointer, _)) = places
+        .find(|(pointer, span)| span.value.line == *line && pointer.starts_with("/spec/charts/"))
+    {
+        *line = after
+            .document
+            .yaml
+            .span(pointer)
+            .map_or(*line, |span| span.value.line);
     }
     found
 }

@@ -1,4 +1,9 @@
-//! Checking what a package declares against what its charts install.
+//! Checking what a package declares against what its charts install, and whether they would install.
+
+mod installable;
+mod objects;
+mod render;
+mod values;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -11,7 +16,7 @@ use crate::builder::Builder;
 use crate::contents::{Contents, default_values};
 use crate::error::{BuildError, Diagnostic, Location};
 use crate::image::{self, Image};
-use crate::package::BuiltChart;
+use crate::package::{BuiltChart, BuiltPackage};
 use crate::recipe::{FILE_NAME, IMAGES, Recipe};
 
 /// The findings for one recipe.
@@ -24,16 +29,66 @@ pub struct Validation {
     pub errors: Vec<Diagnostic>,
     /// What should be reviewed.
     pub warnings: Vec<Diagnostic>,
+    /// Advice that never makes a recipe invalid.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<Diagnostic>,
+}
+
+/// How serious a finding is.
+#[derive(Clone, Copy, PartialEq)]
+enum Level {
+    /// No values and no cluster can make the package install.
+    Fatal,
+    Error,
+    Warning,
+    Note,
+}
+
+/// Collects the findings about one chart.
+struct Findings<'a> {
+    recipe: &'a Recipe,
+    chart: &'a BuiltChart,
+    all: &'a mut Vec<(Level, Diagnostic)>,
+}
+
+impl<'a> Findings<'a> {
+    fn new(
+        recipe: &'a Recipe,
+        chart: &'a BuiltChart,
+        all: &'a mut Vec<(Level, Diagnostic)>,
+    ) -> Self {
+        Self { recipe, chart, all }
+    }
+
+    /// `field` is a JSON pointer below the chart in the recipe.
+    fn add(&mut self, level: Level, field: &str, message: impl std::fmt::Display) {
+        let at = self
+            .recipe
+            .at(&format!("/spec/charts/{}{field}", self.chart.name));
+        let finding = (level, at.diagnostic(message));
+        if !self.all.contains(&finding) {
+            self.all.push(finding);
+        }
+    }
+}
+
+impl BuiltPackage {
+    /// Checks the package before it is published, as [`Builder::validate`] does. Only what can never install is an
+    /// error here; the other errors are warnings.
+    pub fn check(&self, recipe: &Recipe) -> Validation {
+        let mut found = Validation::of(&recipe.dir);
+        found.check_declarations(recipe);
+        let fatal = found.check_package(recipe, self);
+        let others = std::mem::replace(&mut found.errors, fatal);
+        found.warnings.splice(..0, others);
+        found
+    }
 }
 
 impl Builder {
     /// Builds the recipe in `dir`, renders its charts with their defaults and checks the package against the result.
     pub async fn validate(&self, dir: &Path) -> Validation {
-        let mut found = Validation {
-            recipe: dir.to_owned(),
-            errors: Vec::new(),
-            warnings: Vec::new(),
-        };
+        let mut found = Validation::of(dir);
         match self.check(dir, &mut found).await {
             Ok(()) => {}
             Err(BuildError::Invalid(errors)) => found.errors.extend(errors),
@@ -60,12 +115,8 @@ impl Builder {
         let (mut built, unmatched) = self.build_unchecked(recipe).await?;
         found.errors.extend(unmatched);
         found.warnings.append(&mut built.warnings);
-        let contents = built.contents(recipe)?;
-        found.check_crds(recipe, &contents);
-        for (chart, contents) in built.charts.iter().zip(&contents) {
-            found.check_chart(recipe, chart, contents);
-            found.check_images(recipe, chart, contents);
-        }
+        let fatal = found.check_package(recipe, &built);
+        found.errors.extend(fatal);
         if pinned {
             found.warnings.extend(self.verify(recipe).await?);
         }
@@ -106,6 +157,50 @@ impl Builder {
 }
 
 impl Validation {
+    fn of(dir: &Path) -> Self {
+        Self {
+            recipe: dir.to_owned(),
+            errors: Vec::new(),
+            warnings: Vec::new(),
+            notes: Vec::new(),
+        }
+    }
+
+    /// Adds the findings about the charts, except for the fatal ones, which it returns.
+    fn check_package(&mut self, recipe: &Recipe, built: &BuiltPackage) -> Vec<Diagnostic> {
+        let findings = installable::check(recipe, built);
+        let of = |wanted| {
+            findings
+                .iter()
+                .filter(move |(level, _)| *level == wanted)
+                .map(|(_, it)| it.clone())
+        };
+        let fatal: Vec<_> = of(Level::Fatal).collect();
+        let mut all = Vec::new();
+        for chart in &built.charts {
+            let at = || chart.location(recipe);
+            let contents = Contents::of(&chart.chart, &chart.origins).unwrap_or_else(|error| {
+                self.errors.push(at().diagnostic(chain(&*error)));
+                Contents::default()
+            });
+            if let Some(error) = contents.render_error.as_ref().filter(|_| fatal.is_empty()) {
+                self.warnings.push(at().diagnostic(format!(
+                    "{error}; its images and templated CRDs were not checked"
+                )));
+            }
+            all.push(contents);
+        }
+        self.check_crds(recipe, &all);
+        for (chart, contents) in built.charts.iter().zip(&all) {
+            self.check_chart(recipe, chart, contents);
+            self.check_images(recipe, chart, contents);
+        }
+        self.errors.extend(of(Level::Error));
+        self.warnings.extend(of(Level::Warning));
+        self.notes.extend(of(Level::Note));
+        fatal
+    }
+
     fn check_declarations(&mut self, recipe: &Recipe) {
         let description = recipe
             .metadata
@@ -155,11 +250,18 @@ impl Validation {
 
     fn check_chart(&mut self, recipe: &Recipe, chart: &BuiltChart, contents: &Contents) {
         let at = || chart.location(recipe);
-        if let Some(error) = &contents.render_error {
-            self.warnings.push(at().diagnostic(format!(
-                "{error}; its images and templated CRDs were not checked"
-            )));
-        }
+        // The values of a template may be left to the user.
+        let findings = if chart.upstream.is_some() {
+            &mut self.warnings
+        } else {
+            &mut self.errors
+        };
+        findings.extend(
+            contents
+                .invalid_images
+                .iter()
+                .map(|error| at().diagnostic(error)),
+        );
         for component in recipe
             .components()
             .filter(|component| component.path == chart.name())

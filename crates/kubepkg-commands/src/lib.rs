@@ -6,6 +6,7 @@
 )]
 
 mod args;
+mod chart_name;
 mod cli;
 mod cluster;
 mod cmd;
@@ -22,6 +23,7 @@ mod options;
 mod out;
 mod program;
 mod progress;
+mod recipes;
 mod report;
 mod repositories;
 #[cfg(feature = "sandbox")]

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use kubepkg_api::Digest;
+use kubepkg_api::{Digest, keys};
 use kubepkg_helm::{Chart, ChartLimits};
 use kubepkg_source::tree::Tree;
 use kubepkg_source::{Charts, FetchError, OciReference};
@@ -189,7 +189,14 @@ impl Download {
     /// does not upgrade it.
     fn read(self, limits: &ChartLimits) -> Result<(Digest, Chart), Cause> {
         match self {
-            Self::Archive(digest, bytes) => Ok((digest, Chart::load_archive(&bytes, limits)?)),
+            Self::Archive(digest, bytes) => {
+                let mut chart = Chart::load_archive(&bytes, limits)?;
+                // A built chart has the version of its tag, but its templates were written for upstream's.
+                if let Some(version) = chart.metadata.annotations.remove(keys::UPSTREAM_VERSION) {
+                    chart.metadata.version = version;
+                }
+                Ok((digest, chart))
+            }
             Self::Tree(parts, bytes) => {
                 let files = compose(&Tree::unpack(&bytes, "")?, &parts)?;
                 Ok((files.digest(), Chart::from_files(files.iter(), limits)?))

@@ -33,7 +33,7 @@ impl StepPlugin for RelocateImages {
         }
         let original = chart.clone();
         relocation.edit_manifests(chart)?;
-        relocation.edit_values(chart)?;
+        relocation.edit_values(chart, call.format)?;
         let before = Contents::of(&assemble::load(&original)?, &BTreeMap::new())?;
         let after = Contents::of(&assemble::load(chart)?, &BTreeMap::new())?;
         for (image, origin) in before.images {
@@ -95,7 +95,7 @@ impl Relocation {
     }
 
     /// Overrides the image values of the chart and its subcharts in the chart's own `values.yaml`.
-    fn edit_values(&self, chart: &mut Tree) -> Result<(), PluginError> {
+    fn edit_values(&self, chart: &mut Tree, format: u32) -> Result<(), PluginError> {
         let defaults = crate::contents::default_values(&assemble::load(chart)?);
         let mut values = defaults.clone();
         for found in image::in_values(&defaults) {
@@ -111,7 +111,7 @@ impl Relocation {
             }
         }
         let changes = Values::from(kubepkg_patch::merge::create(&defaults, &values)?);
-        assemble::merge_values(chart, changes.as_map().clone())
+        assemble::merge_values(chart, changes.as_map(), format)
     }
 }
 

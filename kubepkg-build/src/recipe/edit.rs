@@ -67,6 +67,52 @@ impl Document {
         self.apply(edit, list, &items.into())
     }
 
+    /// Like [`push`](Self::push), but the list may be `[]`, null or absent. An absent one goes before the key `sibling`.
+    pub(crate) fn append(
+        &mut self,
+        list: &str,
+        sibling: &str,
+        item: &str,
+    ) -> Result<(), BuildError> {
+        if !self.items(list).is_empty() {
+            return self.push(list, item);
+        }
+        let key = list.rsplit('/').next().unwrap_or_default();
+        let exists = self.yaml.span(list).is_some();
+        let place = self.yaml.span(if exists { list } else { sibling });
+        let edit = place
+            .and_then(|span| self.offset(span.key?))
+            .and_then(|start| {
+                let line = self.text[..start].rfind('\n').map_or(0, |at| at + 1);
+                let indent = &self.text[line..start];
+                let newline = if self.text.contains("\r\n") {
+                    "\r\n"
+                } else {
+                    "\n"
+                };
+                let (entry, separator) = if indent.trim().is_empty() {
+                    (
+                        format!("{key}:{newline}{indent}  - {}", scalar(item)),
+                        format!("{newline}{indent}"),
+                    )
+                } else {
+                    (format!("{key}: [{}]", scalar(item)), ", ".to_owned())
+                };
+                if !exists {
+                    return Some((start..start, entry + &separator));
+                }
+                let (_, after) = self.text[start..].split_once(':')?;
+                let empty = ["[]", "null", "~"].iter();
+                let mut rests =
+                    empty.filter_map(|it| after.trim_start_matches(' ').strip_prefix(it));
+                Some((
+                    start..self.text.len() - rests.next().unwrap_or(after).len(),
+                    entry,
+                ))
+            });
+        self.apply(edit, list, &vec![item].into())
+    }
+
     /// Removes a string from a list.
     pub(crate) fn remove(&mut self, list: &str, index: usize) -> Result<(), BuildError> {
         let edit = self.token(&format!("{list}/{index}")).map(|item| {
@@ -96,16 +142,15 @@ impl Document {
             .unwrap_or_default()
     }
 
+    fn offset(&self, position: kubepkg_yaml::Position) -> Option<usize> {
+        let lines = self.text.split_inclusive('\n').take(position.line - 1);
+        let line: usize = lines.map(str::len).sum();
+        Some(line + self.text[line..].char_indices().nth(position.column - 1)?.0)
+    }
+
     /// The bytes of a scalar, without quotes.
     fn content(&self, pointer: &str) -> Option<Range<usize>> {
-        let position = self.yaml.span(pointer)?.value;
-        let line: usize = self
-            .text
-            .split_inclusive('\n')
-            .take(position.line - 1)
-            .map(str::len)
-            .sum();
-        let from = line + self.text[line..].char_indices().nth(position.column - 1)?.0;
+        let from = self.offset(self.yaml.span(pointer)?.value)?;
         let text = unquoted(self.yaml.value.pointer(pointer)?);
         let start = from + self.text[from..].find(&text)?;
         Some(start..start + text.len())
@@ -183,6 +228,20 @@ mod tests {
             document.set("/a", "z").unwrap();
             document.push("/l", "r").unwrap();
             document.remove("/l", 0).unwrap();
+            assert_eq!(document.text, after);
+        }
+    }
+
+    #[test]
+    fn a_list_is_started_wherever_it_is_missing() {
+        for (before, after) in [
+            ("l: [] # c\nz: 1", "l:\n  - r # c\nz: 1"),
+            ("l:\r\nz: 1", "l:\r\n  - r\r\nz: 1"),
+            ("z: 1", "l:\n  - r\nz: 1"),
+            ("{z: 1}", "{l: [r], z: 1}"),
+        ] {
+            let mut document = Document::parse("recipe.yaml".as_ref(), before).unwrap();
+            document.append("/l", "/z", "r").unwrap();
             assert_eq!(document.text, after);
         }
     }

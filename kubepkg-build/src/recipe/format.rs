@@ -37,7 +37,7 @@ pub(crate) struct Metadata {
 
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 pub(crate) struct Spec {
-    /// The version of the build rules; 1 if unset. Format 2 corrects what the `oam` and `draft` sources build.
+    /// The version of the build rules; 1 if unset. Format 2 keeps a chart's name, version and comments, and corrects what the `oam` and `draft` sources build.
     #[schemars(range(min = 1, max = 2))]
     pub format: Option<u32>,
     /// The upstream version, an exact semantic version.

@@ -52,6 +52,108 @@ async fn a_chart_is_initialized_validated_and_updated_by_app_version() {
 }
 
 #[tokio::test]
+async fn the_latest_chart_is_found_but_never_becomes_a_silent_build() {
+    let shop = Workshop::new();
+    let publish = |chart: &str, app: &str, crds: String| {
+        let metadata = format!("apiVersion: v2\nname: up\nversion: {chart}\nappVersion: {app}\n");
+        shop.server
+            .add_chart(
+                "up",
+                chart,
+                [("Chart.yaml", metadata), ("crds/a.yaml", crds)],
+            )
+            .unwrap();
+    };
+    publish("1.0.0", "7.1.0", String::new());
+    publish("2.0.0", "7.1.0", String::new());
+    let chart = ChartRef {
+        repository: shop.server.repository_url(),
+        name: "up".into(),
+        ..ChartRef::default()
+    };
+    let mut options = InitOptions::default();
+    options.version = Some("1.0.0".into());
+    let pinned = |recipe: &Recipe| recipe.upstream_charts().next().unwrap().1.version.clone();
+    let dir = shop.dir().join("up");
+    let old = shop
+        .builder
+        .init(&dir, &Upstream::Chart(chart), &options)
+        .await
+        .unwrap();
+    assert_eq!(pinned(&old), "1.0.0");
+
+    let old = Recipe::parse(
+        &dir,
+        &old.text().replacen("version: 1.0.0", "version: 7.1.0", 1),
+    )
+    .unwrap();
+    let mut options = UpdateOptions::default();
+    let same = shop.builder.update(&old, "7.1.0", &options).await.unwrap();
+    let latest = shop.builder.update_to_latest(&old, &options).await.unwrap();
+    assert_eq!([same.recipe.text(), latest.recipe.text()], [old.text(); 2]);
+    contains(
+        &latest.warnings[0],
+        "chart 2.0.0 does not have a newer appVersion",
+    );
+
+    publish("3.0.0", "7.2.0", crd("a.x.io"));
+    let fresh = kubepkg_build::Builder::new(crate::workshop::options()).unwrap();
+    let latest = fresh.update_to_latest(&old, &options).await.unwrap();
+    assert_eq!(latest.charts, ["up 1.0.0 -> 3.0.0"]);
+    contains(&latest.recipe.text(), "crds:\n      - a.x.io\n");
+
+    options
+        .chart_versions
+        .insert("upstream".into(), "2.0.0".into());
+    let asked = shop.builder.update(&old, "7.1.0", &options).await.unwrap();
+    contains(&asked.warnings[0], "up 1.0.0 -> 2.0.0 is only a new build");
+}
+
+#[tokio::test]
+async fn init_copies_local_charts_and_manifests() {
+    let image = pod("a", "{{ .Values.image }}:{{ .Values.tag }}");
+    let manifest = format!(
+        "\u{feff}{}---\r\n",
+        object("ConfigMap", "a, namespace: own")
+    );
+    let shop = Workshop::with(&[
+        ("up/Chart.yaml", CHART_YAML),
+        ("up/templates/a.yaml", &image),
+        ("a.yaml", &manifest),
+    ]);
+    std::os::unix::fs::symlink("Chart.yaml", shop.dir().join("up/link")).unwrap();
+    let archive = crate::workshop::tree(&[("up/Chart.yaml", CHART_YAML)])
+        .pack()
+        .unwrap();
+    std::fs::write(shop.dir().join("up.tgz"), archive).unwrap();
+    let mut options = InitOptions::default();
+    options.version = Some("1.0.0".into());
+    let path = |name| shop.dir().join(name);
+    for (name, upstream, expected) in [
+        ("one", Upstream::LocalChart(path("up")), "dir: chart"),
+        ("two", Upstream::LocalChart(path("up.tgz")), "dir: chart"),
+        (
+            "three",
+            Upstream::Manifests(vec![path("a.yaml").display().to_string()]),
+            "namespace: own",
+        ),
+    ] {
+        let recipe = shop
+            .builder
+            .init(&path(name), &upstream, &options)
+            .await
+            .unwrap();
+        contains(&recipe.text(), expected);
+        recipe.save().unwrap();
+        assert_eq!(shop.builder.validate(&path(name)).await.errors, []);
+    }
+    assert_eq!(
+        std::fs::read_to_string(path("one/chart/link")).unwrap(),
+        CHART_YAML
+    );
+}
+
+#[tokio::test]
 async fn init_installs_into_the_manifests_namespace_and_keeps_others_in_use() {
     let shop = Workshop::new();
     let urls = vec![
@@ -184,6 +286,7 @@ async fn update_changes_only_pins_and_lists_what_to_review() {
     assert_eq!(
         update.recipe.text(),
         new.replace("1.0.0\n  build: 2", "1.1.0\n  build: 1")
+            .replace("[old.x.io, runtime.x.io]", "[runtime.x.io, \"new.x.io\"]")
     );
     assert_eq!(
         [update.crds_added, update.crds_removed],

@@ -5,6 +5,7 @@
 mod applications;
 mod authoring;
 mod building;
+mod checks;
 mod plugins;
 #[cfg(feature = "provenance")]
 mod provenance;

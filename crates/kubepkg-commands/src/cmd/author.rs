@@ -3,7 +3,6 @@
 mod build;
 mod check;
 mod init;
-mod settings;
 mod update;
 
 use crate::context::Context;
@@ -14,9 +13,9 @@ use crate::extensions::Extensions;
 /// The top-level commands of this group.
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum Command {
-    /// Create a recipe from an upstream chart or manifests
+    /// Create a recipe from a chart or manifests
     Init(init::Arguments),
-    /// Check recipes against the CRDs and images of their charts
+    /// Check that recipes would install, and declare the CRDs and images of their charts
     Validate(check::Validate),
     /// Print the images of a recipe, pinned by digest
     Images(check::Images),

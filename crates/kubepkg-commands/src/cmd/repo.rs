@@ -1,6 +1,7 @@
 //! Commands for repositories and their trust.
 
 mod index;
+mod requirements;
 mod search;
 mod signing;
 mod subscribe;

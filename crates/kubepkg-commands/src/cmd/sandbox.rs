@@ -27,7 +27,7 @@ pub(crate) async fn run(
 ) -> Result<Exit, CliError> {
     match command {
         Command::Sandbox(arguments) => serve::run(arguments, extensions, context).await,
-        Command::Test(arguments) => Box::pin(test::run(arguments, context)).await,
+        Command::Test(arguments) => Box::pin(test::run(arguments, extensions, context)).await,
         Command::Demo(arguments) => demo::run(arguments, execute, context).await,
     }
 }

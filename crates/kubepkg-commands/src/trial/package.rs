@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use kubepkg_api::v1::PackageSource;
-use kubepkg_api::{ApiGroup, PackageSourceSpec};
+use kubepkg_api::{ApiGroup, ChartRef, PackageSourceSpec, keys};
+use kubepkg_build::BuiltPackage;
 use kubepkg_helm::{ArchiveTimes, Chart, ChartLimits};
 use kubepkg_sandbox::ChartServer;
 use serde_json::{Value, json};
@@ -71,6 +72,43 @@ impl Tried {
             file,
             name,
             spec: parsed.spec,
+            document,
+        })
+    }
+
+    /// A package that was built from the recipe at `path`. Adds its charts to those that are served.
+    pub(crate) fn built(
+        path: &Path,
+        built: &BuiltPackage,
+        charts: &mut Charts,
+    ) -> Result<Self, CliError> {
+        let mut source = built.package_source().clone();
+        for chart in built.charts() {
+            let archive = chart.files().pack().map_err(CliError::other)?;
+            let loaded =
+                Chart::load_archive(&archive, &ChartLimits::default()).map_err(CliError::other)?;
+            let reference = ChartRef {
+                repository: charts.server.repository_url(),
+                name: chart.name().to_owned(),
+                version: loaded.metadata.version.clone(),
+                digest: String::new(),
+            };
+            charts.serve(path, chart.name(), loaded, archive)?;
+            let components = source
+                .spec
+                .variants
+                .iter_mut()
+                .flat_map(|it| &mut it.components);
+            for component in components.filter(|it| it.path == chart.name()) {
+                (component.path, component.chart) = (String::new(), Some(reference.clone()));
+            }
+        }
+        let mut document = serde_json::to_value(&source).map_err(CliError::other)?;
+        charts.redirect(&mut document);
+        Ok(Self {
+            file: path.to_owned(),
+            name: source.metadata.name.unwrap_or_default(),
+            spec: source.spec,
             document,
         })
     }
@@ -147,7 +185,20 @@ impl Charts {
             Chart::read_archive(path, &limits)
                 .map_err(|error| problem(path, kubepkg_api::chain(&error)))?
         };
-        let (name, version) = (chart.metadata.name.clone(), chart.metadata.version.clone());
+        self.serve(path, &chart.metadata.name.clone(), chart, archive)
+    }
+
+    fn serve(
+        &mut self,
+        path: &Path,
+        name: &str,
+        mut chart: Chart,
+        archive: Vec<u8>,
+    ) -> Result<(), CliError> {
+        let (name, version) = (name.to_owned(), chart.metadata.version.clone());
+        if let Some(upstream) = chart.metadata.annotations.remove(keys::UPSTREAM_VERSION) {
+            chart.metadata.version = upstream;
+        }
         if let Some((other, known)) = self.loaded.get(&(name.clone(), version.clone()))
             && *known != chart
         {

@@ -2,13 +2,13 @@
 
 use std::path::PathBuf;
 
-use kubepkg_build::{Builder, BuiltPackage, Origin, Recipe, Tree};
+use kubepkg_build::{BuildError, Builder, BuiltPackage, Origin, Recipe, Tree};
 
-use super::settings::Settings;
 use crate::context::Context;
 use crate::error::CliError;
 use crate::extensions::Extensions;
 use crate::network::Network;
+use crate::recipes::Settings;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Build {
@@ -24,6 +24,9 @@ pub(crate) struct Build {
     /// Also write the unpacked charts below this directory
     #[arg(long, value_name = "DIR")]
     work_dir: Option<PathBuf>,
+    /// Skip the checks of validate
+    #[arg(long)]
+    no_validate: bool,
     #[command(flatten)]
     settings: Settings,
 }
@@ -38,7 +41,12 @@ impl Build {
         let mut packages = Vec::new();
         for root in &self.recipes {
             for dir in Recipe::discover(root)? {
-                packages.push(builder.build(&Recipe::load(dir)?).await?);
+                let recipe = Recipe::load(dir)?;
+                let package = builder.build(&recipe).await?;
+                if !self.no_validate {
+                    check(&package, &recipe, context)?;
+                }
+                packages.push(package);
             }
         }
         for package in &packages {
@@ -107,6 +115,20 @@ impl Build {
                 ))
             })
     }
+}
+
+/// Refuses a package that can never install, and warns of the other findings.
+fn check(package: &BuiltPackage, recipe: &Recipe, context: &mut Context) -> Result<(), CliError> {
+    let found = package.check(recipe);
+    context.warn(found.warnings.iter().map(ToString::to_string).collect());
+    if found.errors.is_empty() {
+        return Ok(());
+    }
+    let hint = "--no-validate, to build it anyway".to_owned();
+    Err(CliError::with_hints(
+        BuildError::Invalid(found.errors),
+        [hint],
+    ))
 }
 
 #[derive(Debug, clap::Args)]

@@ -5,12 +5,12 @@ use std::path::PathBuf;
 use kubepkg_build::{Recipe, Validation};
 use serde_json::json;
 
-use super::settings::Settings;
 use crate::args::Format;
 use crate::context::Context;
 use crate::error::CliError;
 use crate::extensions::Extensions;
 use crate::out::Label;
+use crate::recipes::Settings;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Validate {
@@ -84,6 +84,7 @@ fn describe(result: &Validation) -> String {
             .iter()
             .map(|warning| format!("  {} {warning}", Label::Care.paint("warning:"))),
     );
+    lines.extend(result.notes.iter().map(|note| format!("  note: {note}")));
     lines.join("\n")
 }
 

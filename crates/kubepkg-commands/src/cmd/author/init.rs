@@ -1,30 +1,29 @@
 //! `init`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use kubepkg_api::ChartRef;
 use kubepkg_build::{BuildError, InitOptions, Upstream};
 
-use super::settings::Settings;
 use crate::context::Context;
 use crate::error::CliError;
 use crate::extensions::Extensions;
+use crate::recipes::Settings;
 
 #[derive(Debug, clap::Args)]
 #[command(group = clap::ArgGroup::new("upstream").required(true))]
 pub(crate) struct Arguments {
     /// Directory of the new recipe
     dir: PathBuf,
-    /// Upstream chart; without a version, the newest
-    #[arg(long, group = "upstream", value_name = "REPOSITORY/NAME[@VERSION]", value_parser = chart)]
-    chart: Option<ChartRef>,
-    /// Upstream manifest files
-    #[arg(long, group = "upstream", value_name = "URL", num_args = 1.., requires = "version")]
+    /// A chart directory or archive, or REPOSITORY/NAME[@VERSION] with an address or a Helm repository alias
+    #[arg(long, group = "upstream", value_name = "CHART")]
+    chart: Option<String>,
+    /// Manifests: URLs, files or directories
+    #[arg(long, group = "upstream", value_name = "URL_OR_PATH", num_args = 1.., requires = "version")]
     manifest: Vec<String>,
     /// Package name [default: the directory's name]
     #[arg(long)]
     name: Option<String>,
-    /// Package version [default: the chart's appVersion or version]
+    /// Package version; also selects the chart if --chart has no version [default: the chart's appVersion or version]
     #[arg(long)]
     version: Option<String>,
     /// Install namespace [default: the manifests' Namespace or the package name]
@@ -46,23 +45,34 @@ impl Arguments {
         extensions: &Extensions,
         context: &mut Context,
     ) -> Result<(), CliError> {
-        let upstream = self.chart.clone().map_or_else(
-            || Upstream::Manifests(self.manifest.clone()),
-            Upstream::Chart,
-        );
+        let upstream = match &self.chart {
+            None => Upstream::Manifests(self.manifest.clone()),
+            Some(path) if is_path(path) => Upstream::LocalChart(path.into()),
+            Some(chart) => {
+                Upstream::Chart(crate::chart_name::parse(chart, &self.settings.network)?)
+            }
+        };
         let mut options = InitOptions::default();
         options.name.clone_from(&self.name);
         options.version.clone_from(&self.version);
         options.namespace.clone_from(&self.namespace);
         options.description.clone_from(&self.description);
         options.skip_images = self.no_images;
-        let file = self
+        let recipe = self
             .settings
             .builder(extensions, context)?
             .init(&self.dir, &upstream, &options)
             .await
-            .map_err(with_image_hint)?
-            .save()?;
+            .map_err(with_image_hint)?;
+        let file = recipe.save()?;
+        for (_, chart) in recipe.upstream_charts() {
+            context.out.message(&format!(
+                "package version {} holds chart {} {}",
+                recipe.version(),
+                chart.name,
+                chart.version
+            ));
+        }
         let next = format!("{} validate {}", context.program, self.dir.display());
         Ok(context.out.result(&format!(
             "wrote {}; review it, then run: {next}",
@@ -77,17 +87,6 @@ fn with_image_hint(error: BuildError) -> CliError {
     CliError::with_hints(error, hint)
 }
 
-fn chart(text: &str) -> Result<ChartRef, &'static str> {
-    let parts = text
-        .rsplit_once('/')
-        .filter(|(repository, name)| repository.contains("://") && !name.is_empty());
-    let (repository, name) =
-        parts.ok_or("expected https://HOST/PATH/NAME@VERSION or oci://HOST/PATH/NAME@VERSION")?;
-    let (name, version) = name.split_once(['@', ':']).unwrap_or((name, ""));
-    Ok(ChartRef {
-        repository: repository.to_owned(),
-        name: name.to_owned(),
-        version: version.to_owned(),
-        digest: String::new(),
-    })
+fn is_path(chart: &str) -> bool {
+    chart.starts_with(['.', '/']) || Path::new(chart).exists()
 }

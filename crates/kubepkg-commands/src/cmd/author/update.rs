@@ -4,19 +4,19 @@ use std::path::PathBuf;
 
 use kubepkg_build::{Recipe, Update, UpdateOptions};
 
-use super::settings::Settings;
 use crate::context::Context;
 use crate::error::CliError;
 use crate::exit::Exit;
 use crate::extensions::Extensions;
+use crate::recipes::Settings;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Arguments {
     /// Recipe directory
     dir: PathBuf,
-    /// The new upstream version
+    /// The new upstream version [default: the latest release of the recipe's chart]
     #[arg(long, value_name = "VERSION")]
-    to: String,
+    to: Option<String>,
     /// Version of a chart source, if it does not follow from --to
     #[arg(long, value_name = "SOURCE=VERSION", value_parser = assignment)]
     chart_version: Vec<(String, String)>,
@@ -42,11 +42,11 @@ impl Arguments {
             .extend(self.chart_version.iter().cloned());
         options.skip_images = self.no_images;
         let old = Recipe::load(&self.dir)?;
-        let update = self
-            .settings
-            .builder(extensions, context)?
-            .update(&old, &self.to, &options)
-            .await?;
+        let builder = self.settings.builder(extensions, context)?;
+        let update = match &self.to {
+            Some(to) => builder.update(&old, to, &options).await?,
+            None => builder.update_to_latest(&old, &options).await?,
+        };
         let changed = update.recipe.text() != old.text();
         if changed && !self.dry_run {
             context
@@ -75,17 +75,12 @@ fn describe(old: &Recipe, update: &Update) -> String {
         update.recipe.chart_version()
     )];
     for (heading, items) in [
+        ("Charts", &update.charts),
         ("Sources pinned again", &update.sources),
         ("Images added", &update.images_added),
         ("Images removed", &update.images_removed),
-        (
-            "CRDs added (add them to spec.package.crds)",
-            &update.crds_added,
-        ),
-        (
-            "CRDs removed (remove them from spec.package.crds)",
-            &update.crds_removed,
-        ),
+        ("CRDs added", &update.crds_added),
+        ("CRDs removed", &update.crds_removed),
         (
             "No longer matching (fix before building)",
             &update.unmatched.iter().map(ToString::to_string).collect(),

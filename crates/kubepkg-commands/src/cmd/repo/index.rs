@@ -96,6 +96,7 @@ pub(super) async fn run(
             [hint],
         ));
     }
+    context.warn(super::requirements::unknown(&index));
     if to_stdout {
         return Ok(context.out.result(&text)?);
     }

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use kubepkg_api::{DEFAULT_VARIANT, GoDuration};
+use kubepkg_build::Recipe;
 use kubepkg_host::file::{self, Access};
 use serde_json::json;
 
@@ -11,6 +12,7 @@ use crate::args::{Format, positive};
 use crate::context::Context;
 use crate::error::CliError;
 use crate::exit::Exit;
+use crate::extensions::Extensions;
 use crate::out::Label;
 use crate::table::{Cell, Table};
 use crate::trial::{self, Case, Charts, Finding, Settings, Tried};
@@ -18,7 +20,7 @@ use crate::trial::{self, Case, Charts, Finding, Settings, Tried};
 /// Arguments of `test`.
 #[derive(Debug, Args)]
 pub(crate) struct Arguments {
-    /// A PackageSource file, or a directory with one; its charts are in charts/ next to it
+    /// A recipe, a PackageSource file with its charts in charts/ next to it, or the directory of either
     #[arg(value_name = "DIR")]
     package: PathBuf,
     /// An older version to upgrade from, in the same form (repeatable, oldest first)
@@ -33,13 +35,25 @@ pub(crate) struct Arguments {
     /// Also write the results as JUnit XML
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
+    #[command(flatten)]
+    build: crate::recipes::Settings,
 }
 
-pub(crate) async fn run(arguments: &Arguments, context: &mut Context) -> Result<Exit, CliError> {
+pub(crate) async fn run(
+    arguments: &Arguments,
+    extensions: &Extensions,
+    context: &mut Context,
+) -> Result<Exit, CliError> {
     let mut charts = Charts::new().map_err(|failure| CliError::Sandbox(Box::new(failure)))?;
     let mut versions = Vec::new();
     for path in arguments.from.iter().chain([&arguments.package]) {
-        versions.push(Tried::read(path, &context.group, &mut charts)?);
+        versions.push(if is_recipe(path) {
+            let builder = arguments.build.builder(extensions, context)?;
+            let built = builder.build(&Recipe::load(path)?).await?;
+            Tried::built(path, &built, &mut charts)?
+        } else {
+            Tried::read(path, &context.group, &mut charts)?
+        });
     }
     let name = same_name(&versions)?;
     let group = context.group.clone();
@@ -55,6 +69,10 @@ pub(crate) async fn run(arguments: &Arguments, context: &mut Context) -> Result<
     show(&name, &cases, context)?;
     let broken = cases.iter().any(|case| !case.findings.is_empty());
     Ok(if broken { Exit::Error } else { Exit::Done })
+}
+
+fn is_recipe(path: &Path) -> bool {
+    path.ends_with("recipe.yaml") || path.join("recipe.yaml").exists()
 }
 
 /// The name of the package, which all versions must have.

@@ -11,7 +11,7 @@ use crate::extensions::Extensions;
 use crate::network::Network;
 
 #[derive(Debug, clap::Args)]
-pub(super) struct Settings {
+pub(crate) struct Settings {
     /// Take pinned sources from the files in this directory, matched by SHA-256
     #[arg(long, value_name = "DIR")]
     source_dir: Vec<PathBuf>,
@@ -22,11 +22,11 @@ pub(super) struct Settings {
     #[arg(long, value_name = "DURATION", default_value = "5m", value_parser = crate::args::positive)]
     plugin_timeout: kubepkg_api::GoDuration,
     #[command(flatten, next_help_heading = "Network options")]
-    network: Network,
+    pub(crate) network: Network,
 }
 
 impl Settings {
-    pub(super) fn builder(
+    pub(crate) fn builder(
         &self,
         extensions: &Extensions,
         context: &Context,

@@ -29,6 +29,20 @@ pub struct ObjectChange {
     /// The change would fail, as the warning explains.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub fails: bool,
+    /// Its `apiVersion`, if the cluster does not serve its kind in that version now.
+    #[serde(skip)]
+    pub unserved: Option<String>,
+}
+
+impl ObjectChange {
+    /// Whether it changes the template of a workload that then replaces its pods.
+    pub fn restarts_pods(&self) -> bool {
+        let is_workload = self.group == "apps" || self.kind == "Rollout";
+        let mut paths = self.fields.iter().map(|field| &field.path);
+        is_workload
+            && self.action == ObjectAction::Update
+            && paths.any(|path| path.starts_with("spec.template."))
+    }
 }
 
 /// What happens to an object.

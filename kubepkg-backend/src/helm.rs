@@ -10,6 +10,7 @@
 //! A release that another process left pending is waited for until it is
 //! older than the component's timeout, then it is given up.
 
+mod adoption;
 mod begin;
 mod chart;
 mod compose;

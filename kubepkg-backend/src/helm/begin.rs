@@ -98,6 +98,9 @@ impl HelmBackend {
                     .load(&component.chart, &component.chart_digest)
                     .await?;
                 let has_namespace = self.namespaces.exists(&placement.namespace);
+                let skip_hooks = component.adopt
+                    && rollout.patches.is_empty()
+                    && self.runs(component, &chart, heads).await?;
                 let begun = begin_apply(
                     &helm,
                     rollout,
@@ -105,13 +108,17 @@ impl HelmBackend {
                     Arc::clone(&chart),
                     heads,
                     has_namespace,
+                    skip_hooks,
                 )
                 .await;
                 may_pass = matches!(&begun, Err(OperationError::Render(error)) if matches!(**error, RenderError::Execute { .. }))
                     && reads_cluster(&chart);
                 begun
             }
-            Intent::Rollback { to, .. } => begin_rollback(&helm, rollout, target, heads, *to).await,
+            Intent::Rollback { to, .. } => {
+                let skip_hooks = self.hands_back_as_is(target, heads, *to).await?;
+                begin_rollback(&helm, rollout, target, heads, *to, skip_hooks).await
+            }
             Intent::Resume(_) => return Ok(Begun::Settled(Outcome::Gone)),
             Intent::Uninstall(_) => {
                 let skip_hooks =
@@ -257,6 +264,7 @@ async fn begin_apply(
     chart: Arc<Chart>,
     heads: &[RecordHead],
     has_namespace: bool,
+    skip_hooks: bool,
 ) -> Result<Operation, OperationError> {
     let target = &component.target;
     let Placement {
@@ -265,6 +273,7 @@ async fn begin_apply(
     } = target.placement.clone();
     let values = values_for(rollout, component, &chart);
     let mut options = ReleaseOptions {
+        skip_hooks,
         take_ownership: component.adopt,
         force_conflicts: component.adopt || !heads.is_empty(),
         max_history: max_history(component),
@@ -323,6 +332,7 @@ async fn begin_rollback(
     target: &Target,
     heads: &[RecordHead],
     to: u64,
+    skip_hooks: bool,
 ) -> Result<Operation, OperationError> {
     let labels = marks::provenance(
         rollout,
@@ -339,6 +349,7 @@ async fn begin_rollback(
             labels: marks::inheriting(marks::labels(target, &labels, None)),
             force_conflicts: true,
             max_history: 0,
+            skip_hooks,
             ..release_options(target)
         },
     };

@@ -265,6 +265,7 @@ impl Custodian for Custody {
             return Ok(Admission::Take);
         }
         if self.adopts {
+            super::adoption::check_unheld(&self.records, &self.rollout, object, live).await?;
             self.records
                 .cluster()
                 .label(object, json!({ marks::ADOPTED_LABEL: "true" }))

@@ -60,6 +60,7 @@ fn change(action: ObjectAction, id: &ObjectId, warning: Option<String>) -> Objec
         fields: Vec::new(),
         warning,
         fails: false,
+        unserved: None,
     }
 }
 
@@ -420,6 +421,9 @@ impl<'a> Diff<'a> {
             id,
             after.as_ref().err().and_then(|error| refusal(id, error)),
         );
+        if matches!(after, Err(ApplyError::NoKind { .. })) {
+            change.unserved = wanted["apiVersion"].as_str().map(str::to_owned);
+        }
         change.fields = match (&live, &after) {
             (None, _) => fields::all(
                 &release.as_applied(serde_json::json!({"metadata": {}})),

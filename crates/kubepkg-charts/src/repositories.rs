@@ -145,6 +145,11 @@ impl Repositories {
         })
     }
 
+    /// The addresses of all repositories, in the order of the file.
+    pub fn urls(&self) -> impl Iterator<Item = &str> {
+        self.entries.iter().map(|entry| entry.url.as_str())
+    }
+
     /// The repository of a name.
     pub fn named(&self, name: &str) -> Option<&Repository> {
         self.entries.iter().find(|entry| entry.name == name)

@@ -1,5 +1,7 @@
 //! Adoption: a Package that takes over existing Helm releases, with their values.
 
+pub(crate) mod survey;
+
 use kubepkg_api::{Component, PackageSourceSpec, chain, keys};
 use kubepkg_helm::{Helm, HelmOptions, ReleaseStatus};
 use serde::Serialize;
@@ -202,11 +204,42 @@ impl Installer {
         }
         let helm = Helm::new(self.cluster.client(), HelmOptions::default());
         let mut components = Vec::new();
+        let mut claimed = [placements, &defaults].concat();
         for default in defaults {
             let given = placements
                 .iter()
                 .rfind(|given| given.component == default.component);
-            let placement = given.unwrap_or(&default).clone();
+            let mut placement = given.unwrap_or(&default).clone();
+            let unlocated = |problem| {
+                let Placement {
+                    namespace, release, ..
+                } = &default;
+                refusal(
+                    &package.name,
+                    format!("release {namespace}/{release} {problem}"),
+                )
+            };
+            if given.is_none()
+                && find(&helm, &package.name, &default)
+                    .await
+                    .map_err(unlocated)?
+                    .is_none()
+            {
+                let mut components = package.components();
+                let chart = components
+                    .find(|it| it.name == default.component)
+                    .and_then(|it| it.chart.as_ref());
+                let charts = [chart.map_or(package.name.as_str(), |it| &it.name)];
+                let located = survey::locate(
+                    &helm,
+                    &default,
+                    (&charts, &package.source.version),
+                    &claimed,
+                )
+                .await;
+                placement = located.map_err(unlocated)?.unwrap_or(placement);
+                claimed.push(placement.clone());
+            }
             let refuse = |problem: String| {
                 refusal(
                     &package.name,
@@ -220,7 +253,7 @@ impl Installer {
                 .await
                 .map_err(refuse)?
                 .unzip();
-            if found.is_none() && given.is_some() {
+            if found.is_none() && placement != default {
                 return Err(refuse("was not found".to_owned()));
             }
             let entry = package

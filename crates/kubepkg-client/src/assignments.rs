@@ -41,6 +41,33 @@ impl Overrides {
         self.assign(assignment, kubepkg_helm::set_string)
     }
 
+    /// Applies `KEY=VALUE` to one component. A key may also start with the component's name.
+    ///
+    /// # Errors
+    /// [`ClientError::Assignment`].
+    pub fn set_in(
+        &mut self,
+        component: &str,
+        assignment: &str,
+        as_string: bool,
+    ) -> Result<(), ClientError> {
+        let parse = if as_string {
+            kubepkg_helm::set_string
+        } else {
+            kubepkg_helm::set
+        };
+        if assignment.starts_with(&format!("{component}.")) {
+            return self.assign(assignment, parse);
+        }
+        let mut values = Values::from_json(self.0.get(component).cloned().unwrap_or_default());
+        if parse(&mut values, assignment).is_err() || !assignment.contains('=') {
+            let key = assignment.split('=').next().unwrap_or_default();
+            return Err(ClientError::Assignment(key.to_owned()));
+        }
+        self.0.insert(component.to_owned(), values.into_json());
+        Ok(())
+    }
+
     fn assign(
         &mut self,
         assignment: &str,

@@ -124,6 +124,18 @@ pub enum ClientError {
         /// The obstacle.
         problem: String,
     },
+    /// The releases to import cannot be determined, or their result cannot be written.
+    #[error("{0}")]
+    Import(String),
+    /// An upstream chart cannot become the source of a package.
+    #[error("cannot install the chart as {package}: {problem}")]
+    #[non_exhaustive]
+    Chart {
+        /// The package.
+        package: String,
+        /// The obstacle.
+        problem: String,
+    },
     /// A package cannot be written to a lock file.
     #[error("cannot lock {package}: {problem}")]
     Lock {

@@ -28,6 +28,16 @@ pub struct SourceFile {
 }
 
 impl SourceFile {
+    /// A document that comes from no file.
+    pub(crate) fn new(name: PackageName, document: Value) -> Self {
+        Self {
+            path: name.as_str().into(),
+            name,
+            document,
+            number: 1,
+        }
+    }
+
     /// Decodes and validates the document without a cluster.
     ///
     /// # Errors

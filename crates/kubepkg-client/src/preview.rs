@@ -139,6 +139,7 @@ impl<'a> Previewer<'a> {
                     .await,
             );
         }
+        crate::unserved::mark(&mut diffs, proposal);
         Ok(diffs)
     }
 

@@ -2,14 +2,17 @@
 
 mod adopt;
 mod change;
+mod chart;
 mod details;
 mod diff;
 mod history;
+mod import;
 mod install;
 mod list;
 mod lock;
 mod remove;
 mod retry;
+mod risks;
 mod rollback;
 mod status;
 mod suspend;
@@ -34,6 +37,8 @@ pub(crate) enum Command {
     Upgrade(upgrade::Arguments),
     /// Take over software that Helm or kubectl installed
     Adopt(adopt::Arguments),
+    /// Turn Helm releases into packages, without restarting their pods
+    Import(import::Arguments),
     /// List the installed packages
     List,
     /// List installed packages that have a newer version
@@ -72,6 +77,7 @@ pub(crate) async fn run(
         Command::Install(arguments) => Box::pin(install::run(arguments, extensions, context)).await,
         Command::Plan(arguments) => Box::pin(install::plan(arguments, extensions, context)).await,
         Command::Adopt(arguments) => Box::pin(adopt::run(arguments, extensions, context)).await,
+        Command::Import(arguments) => Box::pin(import::run(arguments, context)).await,
         Command::Upgrade(arguments) => Box::pin(upgrade::run(arguments, extensions, context)).await,
         Command::Outdated(arguments) => {
             Box::pin(upgrade::outdated(arguments, extensions, context)).await

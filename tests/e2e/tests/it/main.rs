@@ -24,6 +24,7 @@ mod hub;
 mod journey;
 mod leader;
 mod life;
+mod migration;
 mod pages;
 mod peers;
 mod production;

@@ -4,10 +4,11 @@ use std::path::PathBuf;
 
 use clap::Args;
 use kubepkg_client::plan::Request;
-use kubepkg_client::{Adoption, Placement, read_sources};
+use kubepkg_client::{Adoption, ClientError, PackageDiff, Placement, Previewer, read_sources};
 use serde_json::json;
 
-use super::change::{self, ChangeArgs};
+use super::change::{self, ChangeArgs, ReviewArgs};
+use crate::args::Format;
 use crate::context::Context;
 use crate::error::CliError;
 use crate::exit::Exit;
@@ -20,7 +21,7 @@ pub(crate) struct Arguments {
     /// The package; without a constraint, the running version is preferred
     #[arg(value_name = "PACKAGE[@CONSTRAINT]")]
     package: Request,
-    /// Where a component's release is, if not where the package would install it (repeatable)
+    /// Where a component's release is, if it is not found by its name (repeatable)
     #[arg(long, value_name = "NAME=NAMESPACE/RELEASE")]
     component: Vec<Placement>,
     /// Variant of the package
@@ -29,6 +30,8 @@ pub(crate) struct Arguments {
     /// File with PackageSources to apply first (repeatable)
     #[arg(short, long = "filename", value_name = "FILE")]
     files: Vec<PathBuf>,
+    #[command(flatten)]
+    review: ReviewArgs,
     #[command(flatten)]
     change: ChangeArgs,
 }
@@ -46,8 +49,30 @@ pub(super) async fn run(
             arguments.variant.as_deref(),
             &arguments.component,
         )
-        .await?;
-    show(&adoption, context)?;
+        .await
+        .map_err(with_hint)?;
+    let previewer =
+        Previewer::new(&installer, arguments.change.network.options()?).map_err(CliError::other)?;
+    let diffs = match previewer.diff(&adoption.proposal).await {
+        Err(ClientError::Unsupported { .. }) if !arguments.review.diff => Vec::new(),
+        diffs => diffs?,
+    };
+    show(&adoption, arguments.review.diff.then_some(&diffs), context)?;
+    if let Some(error) = diffs.iter().find_map(|diff| diff.error.as_ref()) {
+        let message = format!("the objects cannot be compared: {error}");
+        if arguments.review.diff {
+            return Err(CliError::other(message));
+        }
+        context.out.warning(&message);
+    }
+    let changes: Vec<_> = diffs.iter().flat_map(|diff| diff.objects.clone()).collect();
+    context.warn(
+        installer
+            .check_adoption(&adoption, &changes)
+            .await
+            .map_err(with_hint)?,
+    );
+    change::check_feasible(&diffs)?;
     if adoption.changes_version {
         context.out.warning(
             "a release runs another version than the package installs; its pods may restart",
@@ -59,16 +84,36 @@ pub(super) async fn run(
             adoption.missing.join(", ")
         ));
     }
+    // An atomic plan gives up on a package that waits for a person.
+    let undoes =
+        adoption.missing.is_empty() && installer.point_of_no_return(&adoption.proposal).is_ok();
     arguments
         .change
-        .apply(&installer, &adoption.proposal, context)
+        .apply_as(undoes, &installer, &adoption.proposal, context)
         .await
 }
 
-fn show(adoption: &Adoption, context: &mut Context) -> Result<(), CliError> {
+fn with_hint(error: ClientError) -> CliError {
+    match &error {
+        ClientError::Adopt { problem, .. } if problem.contains("; name th") => {
+            CliError::with_hints(error, ["--component NAME=NAMESPACE/RELEASE".to_owned()])
+        }
+        _ => error.into(),
+    }
+}
+
+fn show(
+    adoption: &Adoption,
+    diffs: Option<&[PackageDiff]>,
+    context: &mut Context,
+) -> Result<(), CliError> {
     let plan = adoption.proposal.plan();
     if context.format.is_data() {
-        return context.write(&json!({ "steps": plan_json(plan)["steps"], "components": adoption.components, "missing": adoption.missing }));
+        let mut value = json!({ "steps": plan_json(plan)["steps"], "components": adoption.components, "missing": adoption.missing });
+        if let Some(diffs) = diffs {
+            value["diff"] = json!(diffs);
+        }
+        return context.write(&value);
     }
     if !context.format.is_table() {
         return change::show(plan, &[], None, context);
@@ -115,5 +160,9 @@ fn show(adoption: &Adoption, context: &mut Context) -> Result<(), CliError> {
             .map(Into::into),
         );
     }
-    Ok(context.out.result(&table.render())?)
+    context.out.result(&table.render())?;
+    let wide = context.format == Format::Wide;
+    Ok(context
+        .out
+        .result(&super::diff::text(diffs.unwrap_or_default(), wide))?)
 }

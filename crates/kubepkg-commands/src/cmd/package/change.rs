@@ -78,8 +78,19 @@ impl ChangeArgs {
         proposal: &Proposal,
         context: &mut Context,
     ) -> Result<Exit, CliError> {
-        let changes = installer.changes_anything(proposal);
-        if self.atomic {
+        self.apply_as(false, installer, proposal, context).await
+    }
+
+    /// With `atomic`, as if `--atomic` was given.
+    pub(super) async fn apply_as(
+        &self,
+        atomic: bool,
+        installer: &Installer,
+        proposal: &Proposal,
+        context: &mut Context,
+    ) -> Result<Exit, CliError> {
+        let (changes, atomic) = (installer.changes_anything(proposal), atomic || self.atomic);
+        if atomic {
             context.out.message(&match installer.point_of_no_return(proposal)? {
                 Some(package) => format!("point of no return: {package} is not rollback-safe; a failure is undone only until it starts"),
                 None => "atomic: if a package fails, the whole plan is undone".to_owned(),
@@ -96,7 +107,7 @@ impl ChangeArgs {
         if changes && !self.yes && !context.out.confirm("Apply?")? {
             return Err(CliError::Aborted);
         }
-        let goals = if self.atomic {
+        let goals = if atomic {
             Box::pin(installer.apply_atomic(proposal)).await?
         } else {
             Box::pin(installer.apply(proposal)).await?
@@ -127,7 +138,7 @@ pub(super) async fn wait(
 
 #[derive(Debug, Args)]
 pub(super) struct ReviewArgs {
-    /// Show the changes to each object, by a dry run on the server; -o wide includes the fields of new objects
+    /// Show the risks and the changes to each object, by a dry run on the server; -o wide lists every field
     #[arg(long)]
     pub(super) diff: bool,
 }

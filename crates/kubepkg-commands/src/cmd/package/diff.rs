@@ -1,13 +1,21 @@
 //! Prints the object-level diff of a plan.
 
+use std::collections::BTreeMap;
+
 use kubepkg_client::{FieldChange, ObjectAction, ObjectChange, PackageDiff};
 use serde_json::Value;
 use similar::TextDiff;
 
+use super::risks;
 use crate::out::Label;
+use crate::show::count;
 use crate::table::one_line;
 
-/// With `wide`, new objects are shown with their fields.
+/// A change of a label or annotation is shown once if this many objects have it.
+const REPEATED: usize = 3;
+
+/// Risks come first. Without `wide`, the fields of new objects are left out, and CRD schemas and repeated labels are
+/// summarised.
 pub(super) fn text(diffs: &[PackageDiff], wide: bool) -> String {
     let mut lines = Vec::new();
     for PackageDiff {
@@ -23,44 +31,117 @@ pub(super) fn text(diffs: &[PackageDiff], wide: bool) -> String {
             None => String::new(),
         };
         lines.push(format!("\n{}:{summary}", Label::Head.paint(package)));
+        lines.extend(risks::lines(objects));
+        let repeated = if wide {
+            BTreeMap::new()
+        } else {
+            repeated(objects)
+        };
+        lines.extend(repeated.iter().map(|(change, number)| {
+            format!(
+                "  {} in {number} objects: {change}",
+                Label::Care.paint("update")
+            )
+        }));
         for object in objects {
+            let details = if wide {
+                object.fields.iter().flat_map(field).collect()
+            } else {
+                brief(object, &repeated)
+            };
+            if details.is_empty()
+                && object.warning.is_none()
+                && object.action == ObjectAction::Update
+            {
+                continue;
+            }
             lines.push(heading(object));
             lines.extend(
                 object.warning.iter().map(|text| {
                     format!("      {} {}", Label::Bad.paint("warning:"), one_line(text))
                 }),
             );
-            let fields = object
-                .fields
-                .iter()
-                .filter(|_| wide || object.action != ObjectAction::Create);
-            lines.extend(fields.flat_map(field).map(|line| format!("      {line}")));
+            lines.extend(details.iter().map(|line| format!("      {line}")));
         }
     }
     lines.join("\n")
 }
 
-fn heading(
-    ObjectChange {
-        action,
-        kind,
-        namespace,
-        name,
-        ..
-    }: &ObjectChange,
-) -> String {
-    let (label, verb) = match action {
+/// A change of a label or annotation, the same for an object and its pod template.
+fn label_change(change: &FieldChange) -> Option<String> {
+    let path = &change.path;
+    let start = path
+        .find("metadata.labels")
+        .or_else(|| path.find("metadata.annotations"))?;
+    let mut change = change.clone();
+    change.path.drain(..start);
+    Some(field(&change).join(" ")).filter(|_| !path.contains(".schema."))
+}
+
+/// Such changes with the number of updated objects that have them.
+fn repeated(objects: &[ObjectChange]) -> BTreeMap<String, usize> {
+    let mut counts = BTreeMap::new();
+    for object in objects
+        .iter()
+        .filter(|it| it.action == ObjectAction::Update)
+    {
+        let changes: std::collections::BTreeSet<_> =
+            object.fields.iter().filter_map(label_change).collect();
+        for change in changes {
+            *counts.entry(change).or_insert(0) += 1;
+        }
+    }
+    counts.retain(|_, number| *number >= REPEATED);
+    counts
+}
+
+fn brief(object: &ObjectChange, repeated: &BTreeMap<String, usize>) -> Vec<String> {
+    if object.action == ObjectAction::Create {
+        return Vec::new();
+    }
+    let (schema, others): (Vec<_>, Vec<_>) = object.fields.iter().partition(|change| {
+        object.kind == "CustomResourceDefinition" && change.path.contains(".schema.openAPIV3Schema")
+    });
+    let is_repeated =
+        |change: &FieldChange| label_change(change).is_some_and(|it| repeated.contains_key(&it));
+    let others = others.into_iter().filter(|change| !is_repeated(change));
+    others
+        .flat_map(field)
+        .chain(schema_summary(&schema))
+        .collect()
+}
+
+/// Counts the changes of a CRD's schemas. Every field has a `type`, so that tells whether it comes or goes.
+fn schema_summary(changes: &[&FieldChange]) -> Option<String> {
+    let mut counts = BTreeMap::new();
+    for change in changes {
+        let kind = match (
+            change.path.rsplit('.').next(),
+            &change.before,
+            &change.after,
+        ) {
+            (Some("type"), _, None) => (0, "field", "removed"),
+            (Some("type"), None, _) => (1, "field", "added"),
+            (Some("description"), ..) => (3, "description", "changed"),
+            _ => (2, "constraint", "changed"),
+        };
+        *counts.entry(kind).or_insert(0) += 1;
+    }
+    let parts = counts
+        .iter()
+        .map(|((_, noun, verb), number)| format!("{} {verb}", count(*number, noun)));
+    let parts: Vec<_> = parts.collect();
+    (!parts.is_empty()).then(|| format!("~ schema: {} (-o wide lists them)", parts.join(", ")))
+}
+
+fn heading(object: &ObjectChange) -> String {
+    let (label, verb) = match object.action {
         ObjectAction::Create => (Label::Good, "create"),
         ObjectAction::Update => (Label::Care, "update"),
         ObjectAction::Delete => (Label::Bad, "delete"),
         _ => (Label::Plain, "keep"),
     };
-    let slash = if namespace.is_empty() { "" } else { "/" };
-    format!(
-        "  {} {}",
-        label.paint(verb),
-        one_line(&format!("{kind} {namespace}{slash}{name}"))
-    )
+    format!("  {} {}", label.paint(verb), risks::name(object))
 }
 
 fn field(

@@ -7,6 +7,7 @@ use kubepkg_client::plan::Request;
 use kubepkg_client::{Inventory, Lock, Overrides, Planner, Proposal, SourceFile, read_sources};
 
 use super::change::{self, ChangeArgs, ReviewArgs};
+use super::chart::ChartArgs;
 use crate::context::Context;
 use crate::error::CliError;
 use crate::exit::Exit;
@@ -29,8 +30,8 @@ struct Selection {
     #[arg(long, value_name = "FILE", conflicts_with_all = ["packages", "variant"])]
     locked: Option<PathBuf>,
     /// Merge a values file into a component's values. Write PACKAGE/COMPONENT if the name is ambiguous (repeatable)
-    #[arg(long, value_name = "COMPONENT=FILE", value_parser = component_file)]
-    values: Vec<(String, PathBuf)>,
+    #[arg(long, value_name = "COMPONENT=FILE")]
+    values: Vec<String>,
     /// Set a value, in Helm's syntax; overrides --values. An installed package keeps its version unless one is named (repeatable)
     #[arg(long, value_name = "COMPONENT.KEY=VALUE")]
     set: Vec<String>,
@@ -40,6 +41,8 @@ struct Selection {
     /// Drop the variant and values that former requirers passed to the requested packages
     #[arg(long, conflicts_with = "locked")]
     reset_shape: bool,
+    #[command(flatten)]
+    chart: ChartArgs,
     #[command(flatten)]
     review: ReviewArgs,
 }
@@ -65,11 +68,6 @@ pub(crate) struct PlanArguments {
     network: Network,
 }
 
-fn component_file(text: &str) -> Result<(String, PathBuf), &'static str> {
-    let (component, file) = text.split_once('=').ok_or("expected COMPONENT=FILE")?;
-    Ok((component.to_owned(), file.into()))
-}
-
 /// A [`Selection`] with its files read.
 struct Input<'a> {
     requests: Vec<Request>,
@@ -80,9 +78,25 @@ struct Input<'a> {
 }
 
 impl Selection {
-    fn read(&self, context: &Context) -> Result<(Input<'_>, Vec<SourceFile>), CliError> {
-        let files = read_sources(&self.files, &context.group)?;
-        let mut requests = self.packages.clone();
+    async fn read(
+        &self,
+        network: &Network,
+        context: &Context,
+    ) -> Result<(Input<'_>, Vec<SourceFile>), CliError> {
+        let mut files = read_sources(&self.files, &context.group)?;
+        let (mut requests, mut only) = (self.packages.clone(), None);
+        let sets_values = self.values.len() + self.set.len() + self.set_string.len() > 0;
+        if let Some(chart) = self
+            .chart
+            .read(&requests, sets_values, network, context)
+            .await?
+        {
+            (requests, files, only) = (
+                vec![chart.request],
+                vec![chart.source],
+                Some(chart.component),
+            );
+        }
         if requests.is_empty() {
             requests.extend(files.iter().map(|file| Request::from(file.name.clone())));
         }
@@ -91,15 +105,25 @@ impl Selection {
             return Err(CliError::NothingNamed);
         }
         let mut values = Overrides::default();
-        self.values
-            .iter()
-            .try_for_each(|(component, path)| values.read(component, path))?;
-        self.set
-            .iter()
-            .try_for_each(|assignment| values.set(assignment))?;
-        self.set_string
-            .iter()
-            .try_for_each(|assignment| values.set_string(assignment))?;
+        for text in &self.values {
+            let file = text
+                .split_once('=')
+                .or(only.as_deref().map(|only| (only, text.as_str())));
+            let (component, path) = file.ok_or_else(|| {
+                CliError::other(format!(
+                    "invalid value '{text}' for --values: expected COMPONENT=FILE"
+                ))
+                .with_exit(Exit::Usage)
+            })?;
+            values.read(component, path.as_ref())?;
+        }
+        for (assignments, as_string) in [(&self.set, false), (&self.set_string, true)] {
+            assignments.iter().try_for_each(|assignment| match &only {
+                Some(component) => values.set_in(component, assignment, as_string),
+                None if as_string => values.set_string(assignment),
+                None => values.set(assignment),
+            })?;
+        }
         Ok((
             Input {
                 requests,
@@ -133,7 +157,10 @@ pub(super) async fn run(
     extensions: &Extensions,
     context: &mut Context,
 ) -> Result<Exit, CliError> {
-    let (input, files) = arguments.selection.read(context)?;
+    let (input, files) = arguments
+        .selection
+        .read(&arguments.change.network, context)
+        .await?;
     let installer = arguments.change.open(files, extensions, context).await?;
     let proposal = input.plan(installer.planner())?;
     arguments
@@ -155,7 +182,7 @@ pub(super) async fn plan(
         repositories,
         network,
     } = arguments;
-    let (input, files) = selection.read(context)?;
+    let (input, files) = selection.read(network, context).await?;
     let changes = if let Some(cluster) = repositories.cluster(extensions, context).await? {
         let installer = change::installer(
             &cluster,

@@ -9,6 +9,7 @@ use super::{deployment, kubepkg};
 use crate::data_safety::case::{Case, DONE, cases, config, object};
 
 cases!(the_diff_equals_what_the_operator_changes: effect, dangers);
+cases!(the_default_diff_shows_risks_and_summaries: summaries);
 
 /// Writes a PackageSource file, and returns the flag that names it.
 fn file(case: &Case<'_>, version: &str, components: &[&Value]) -> String {
@@ -266,5 +267,46 @@ async fn dangers(case: Case<'_>) {
     assert_eq!(
         case.get(&case.resource("PackageSource")).await["spec"]["version"],
         "1.0.0"
+    );
+}
+
+async fn summaries(case: Case<'_>) {
+    let version = |release: &str| {
+        let mut objects = vec![deployment("web"), config("a", "1"), config("b", "1")];
+        objects[0]["spec"]["template"]["spec"]["containers"][0]["image"] =
+            format!("example.org/app:{release}").into();
+        let group = format!("{}.example.org", case.name);
+        let field = json!({"type": "string", "description": format!("wording {release}")});
+        let schema = json!({"type": "object", "properties": {"same": field, format!("only{release}"): {"type": "string"}}});
+        objects.push(json!({"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
+            "metadata": {"name": format!("things.{group}")},
+            "spec": {"group": group, "scope": "Namespaced", "names": {"kind": "Thing", "plural": "things"},
+                "versions": [{"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": schema}}]}}));
+        for object in &mut objects {
+            object["metadata"]["labels"] = json!({"release": release});
+        }
+        case.component("app", &objects.iter().collect::<Vec<_>>())
+    };
+    case.deploy(1, &[&version("1")]).await;
+    let next = file(&case, "2.0.0", &[&version("2")]);
+    let text = kubepkg(&case, "plan", &[&next, "--diff"]).ok().unwrap();
+    for part in [
+        "! restarts: Deployment",
+        "! image: example.org/app:1 -> example.org/app:2",
+        "! narrows: CustomResourceDefinition things.",
+        r#"update in 4 objects: ~ metadata.labels.release: "1" -> "2""#,
+        "~ schema: 1 field removed, 1 field added, 1 description changed",
+    ] {
+        assert!(
+            text.contains(part) && !text.contains("wording") && !text.contains("ConfigMap"),
+            "{part}: {text}"
+        );
+    }
+    let wide = kubepkg(&case, "plan", &[&next, "--diff", "-owide"])
+        .ok()
+        .unwrap();
+    assert!(
+        wide.contains("wording 2") && wide.contains("update ConfigMap"),
+        "{wide}"
     );
 }

@@ -157,10 +157,12 @@ fn rewrite(text: &str, old: &Values, new: &Values) -> Result<String, Cause> {
     let lines: Vec<_> = text.trim_start_matches('\u{feff}').lines().collect();
     let mut edited = String::new();
     edit(&lines, old, new, &mut edited)?;
-    if kubepkg_yaml::load_values(edited.as_bytes()).is_ok_and(|read| read == *new) {
+    let mut text = kubepkg_yaml::to_yaml(&new.clone().into())?;
+    // Both are read back, because Helm reads every number as a float.
+    let expected = kubepkg_yaml::load_values(text.as_bytes())?;
+    if kubepkg_yaml::load_values(edited.as_bytes()).is_ok_and(|read| read == expected) {
         return Ok(edited);
     }
-    let mut text = kubepkg_yaml::to_yaml(&new.clone().into())?;
     text += "\n# The upstream values.yaml:\n";
     for line in lines {
         writeln!(text, "{}", format!("# {line}").trim_end())?;

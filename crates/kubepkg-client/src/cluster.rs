@@ -143,10 +143,7 @@ impl Cluster {
     pub(crate) async fn offered(&self) -> Result<(Inventory, Vec<String>), ClientError> {
         let packages = self.list::<Package>(ListParams::default()).await?;
         let sources = self.list::<PackageSource>(ListParams::default()).await?;
-        let mut inventory = Inventory::default();
-        inventory.packages = packages.objects;
-        inventory.sources = sources.objects;
-        inventory.served.clone_from(&self.served);
+        let inventory = Inventory::of(packages.objects, sources.objects, self.served.clone());
         Ok((inventory, [packages.warnings, sources.warnings].concat()))
     }
 

@@ -1,8 +1,10 @@
 //! What a plan is made from: a cluster's Packages, PackageSources and revisions, and the group versions it serves.
 
 use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Deref, DerefMut};
 
+use kubepkg_api::v1::{Package, PackageSource};
 use kubepkg_plan::Snapshot;
 pub(crate) use kubepkg_plan::{dependency_reason, repository_of, serves, stays};
 
@@ -37,6 +39,17 @@ impl AsInventory for Inventory {
 }
 
 impl Inventory {
+    /// A cluster with these objects and served APIs, and no revisions.
+    pub(crate) fn of(
+        packages: BTreeMap<String, Package>,
+        sources: BTreeMap<String, PackageSource>,
+        served: BTreeSet<String>,
+    ) -> Self {
+        let mut snapshot = Snapshot::default();
+        (snapshot.packages, snapshot.sources, snapshot.served) = (packages, sources, served);
+        Self(snapshot)
+    }
+
     /// The installed package whose name is most like `name`, if any is.
     pub fn nearest(&self, name: &str) -> Option<String> {
         crate::suggest::similar(name, self.packages.keys().map(String::as_str))

@@ -37,8 +37,7 @@ impl Rendering {
         requests: &[Request],
         variant: Option<&str>,
     ) -> Result<Self, RenderError> {
-        let mut view = Inventory::default();
-        view.served = unprovided_apis(catalog);
+        let view = Inventory::of(BTreeMap::new(), BTreeMap::new(), unprovided_apis(catalog));
         let proposal = Planner::of(&view)
             .catalog(catalog)
             .variant(variant)

@@ -33,11 +33,7 @@ impl From<Inventory> for View {
 
 impl AsInventory for View {
     fn inventory(&self) -> Cow<'_, Inventory> {
-        let mut inventory = Inventory::default();
-        inventory.packages = convert(self.packages.clone());
-        inventory.sources = convert(self.sources.clone());
-        inventory.served.clone_from(&self.served);
-        Cow::Owned(inventory)
+        Cow::Owned(Inventory::of(convert(self.packages.clone()), convert(self.sources.clone()), self.served.clone()))
     }
 }
 
@@ -51,18 +47,17 @@ fn convert<T>(objects: impl IntoIterator<Item = (String, impl Into<T>)>) -> BTre
 impl View {
     /// The inventory of one package.
     fn only(&self, name: &str) -> Inventory {
-        let mut inventory = Inventory::default();
-        inventory.packages = convert(
+        let packages = convert(
             self.packages
                 .get(name)
                 .map(|one| (name.to_owned(), one.clone())),
         );
-        inventory.sources = convert(
+        let sources = convert(
             self.sources
                 .get(name)
                 .map(|one| (name.to_owned(), one.clone())),
         );
-        inventory
+        Inventory::of(packages, sources, BTreeSet::new())
     }
 
     /// Whether a Package of this name exists and stays.

@@ -2,6 +2,7 @@
 
 mod delegations;
 mod index;
+mod requirements;
 mod search;
 mod subscribe;
 mod trust;

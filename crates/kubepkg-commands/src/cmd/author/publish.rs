@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use kubepkg_build::Recipe;
 use kubepkg_repo::{IndexBuilder, sign_source};
 
-use super::settings::Settings;
+use crate::recipes::Settings;
 use crate::context::Context;
 use crate::error::CliError;
 use crate::extensions::Extensions;

@@ -6,6 +6,7 @@ use crate::run::{Result, cargo, run};
 pub(crate) fn some(arguments: &[String], release: bool) -> Result<()> {
     let mut command = cargo();
     command.args(["run", "--quiet", "--package", "kubepkg-simulation"]);
+    command.args(["--bin", "kubepkg-simulate"]);
     command.args(release.then_some("--profile=simulate"));
     run(command.arg("--").args(arguments), "")
 }

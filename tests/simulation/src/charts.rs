@@ -21,6 +21,7 @@ use kubepkg_source::{
 };
 
 use crate::fixtures::Chart;
+use crate::safety::RELEASES;
 
 /// Where the charts are.
 pub(crate) const REPOSITORY: &str = "https://charts.example.org";
@@ -123,6 +124,10 @@ fn all() -> BTreeMap<(String, String), Bytes> {
             all.insert(("holder".to_owned(), version), Bytes::from(archive));
         }
     }
+    for release in RELEASES.iter() {
+        let key = (release.package.to_owned(), release.chart_version());
+        all.insert(key, release.chart.clone());
+    }
     all
 }
 
@@ -162,7 +167,7 @@ spec:
           image: registry.example.org/work:1
 ";
 
-fn pack(name: &str, files: &[(String, Vec<u8>)]) -> io::Result<Vec<u8>> {
+pub(crate) fn pack(name: &str, files: &[(String, Vec<u8>)]) -> io::Result<Vec<u8>> {
     let gzip = flate2::GzBuilder::new()
         .mtime(0)
         .write(Vec::new(), flate2::Compression::fast());

@@ -10,6 +10,7 @@ pub mod hub;
 mod laws;
 mod platform;
 mod run;
+pub mod safety;
 mod scenarios;
 mod state;
 mod sweep;

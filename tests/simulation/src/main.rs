@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
 use clap::Parser;
+use kubepkg_simulation::safety::{self, Sabotage};
 use kubepkg_simulation::{
     Case, Fault, Finding, Reads, Run, SCENARIOS, Scenario, Tally, calm, check, check_history,
     check_platform, hub, positions,
@@ -56,6 +57,18 @@ struct Arguments {
     /// Run the case of the hub that has the seed as its number.
     #[arg(long, requires = "seed", conflicts_with_all = ["scenario", "forced_stale", "platform"])]
     hub: bool,
+    /// Run the seed's history of commands and publications, and check the safety rules.
+    #[arg(long, requires = "seed", conflicts_with_all = ["scenario", "forced_stale", "platform", "hub"])]
+    safety: bool,
+    /// Run the atomic upgrade of ten packages, and kill the operator at the request that has the seed as its number.
+    #[arg(long, requires = "seed", conflicts_with_all = ["scenario", "forced_stale", "platform", "hub", "safety"])]
+    atomic: bool,
+    /// Switch off a safety rule, to see the histories find that.
+    #[arg(long, value_name = "FAULT")]
+    sabotage: Option<Sabotage>,
+    /// Report a history that breaks a safety rule as it was drawn, which is faster.
+    #[arg(long)]
+    no_shrink: bool,
     /// Shows every request.
     #[arg(long, requires = "seed")]
     log: bool,
@@ -66,6 +79,8 @@ enum Only {
     Scenarios,
     Histories,
     Platforms,
+    Safety,
+    Atomic,
     Hub,
 }
 
@@ -84,6 +99,8 @@ fn main() -> ExitCode {
 fn one(arguments: &Arguments, seed: u64) -> ExitCode {
     let (run, finding) = match &arguments.scenario {
         None if arguments.hub => hub::check(usize::try_from(seed).unwrap_or(usize::MAX)),
+        None if arguments.safety => check_safety(arguments, seed),
+        None if arguments.atomic => safety::check_atomic(seed),
         None if arguments.platform => check_platform(seed),
         None if arguments.forced_stale => check_history(seed, Reads::ForcedStale),
         None => check_history(seed, Reads::Present),
@@ -124,6 +141,18 @@ fn one(arguments: &Arguments, seed: u64) -> ExitCode {
         }
     };
     told(arguments, &run, finding)
+}
+
+fn check_safety(arguments: &Arguments, seed: u64) -> (Run, Option<Finding>) {
+    let mut played = safety::history(seed, arguments.sabotage);
+    if arguments.safety {
+        println!("{}", played.transcript.join("\n"));
+    }
+    if !arguments.no_shrink {
+        played = safety::shrink(played);
+    }
+    let finding = played.finding(format!("cargo xtask simulate --safety --seed {seed}"));
+    (played.run, finding)
 }
 
 fn calm_finding(seed: u64, scenario: Scenario, calm: &Run) -> Option<Finding> {
@@ -220,6 +249,17 @@ fn many(arguments: &Arguments, seeds: u64) -> ExitCode {
         let (tally, findings) = in_parallel(&seeds, |seed| check_platform(*seed));
         histories += seeds.len();
         rows.push(row("related packages", tally, &findings, begun));
+    }
+    if runs(Only::Safety) && arguments.scenario.is_none() {
+        let seeds: Vec<u64> = (arguments.from..arguments.from + seeds).collect();
+        let (tally, findings) = in_parallel(&seeds, |seed| check_safety(arguments, *seed));
+        histories += seeds.len();
+        rows.push(row("safety rules", tally, &findings, begun));
+    }
+    if runs(Only::Atomic) && arguments.scenario.is_none() {
+        let requests = Vec::from_iter(0..safety::atomic_upgrade(None).last_requests as u64);
+        let (tally, findings) = in_parallel(&requests, |at| safety::check_atomic(*at));
+        rows.push(row("atomic upgrade", tally, &findings, begun));
     }
     if runs(Only::Hub) && arguments.scenario.is_none() {
         let cases: Vec<usize> = (0..hub::cases()).collect();

@@ -60,7 +60,7 @@ impl Plan {
 }
 
 /// What came of a run.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Run {
     /// Everything that the operator sent.
     pub sent: Vec<Sent>,
@@ -97,52 +97,44 @@ pub fn run<S>(plan: &Plan, script: &S) -> Run
 where
     S: for<'a> Fn(&'a World) -> BoxFuture<'a, Result<(), Stuck>> + Sync,
 {
-    let done = std::thread::scope(|scope| {
+    isolated(plan.seed, async |charts| live(plan, script, charts).await).unwrap_or_else(nothing)
+}
+
+/// Runs a simulation in a thread of its own, on paused time.
+pub(crate) fn isolated<T: Send>(
+    seed: u64,
+    simulation: impl AsyncFnOnce(Arc<Charts>) -> Result<T, Stuck> + Send,
+) -> Result<T, String> {
+    let in_thread = || {
+        // The backoff of kube's watches draws from the generator of the thread.
+        fastrand::seed(seed);
+        // Given back when nothing runs any more.
+        let lease = Lease::take().map_err(|error| error.to_string())?;
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_time()
+            .start_paused(true)
+            .build()
+            .map_err(|error| error.to_string())?;
+        runtime
+            .block_on(simulation(lease.charts()))
+            .map_err(|stuck| stuck.to_string())
+    };
+    std::thread::scope(|scope| {
         let thread = std::thread::Builder::new().stack_size(STACK);
-        let thread = thread.spawn_scoped(scope, || in_this_thread(plan, script));
+        let thread = thread.spawn_scoped(scope, in_thread);
+        let thread = thread.map_err(|error| error.to_string())?;
         thread
-            .map_err(|error| error.to_string())
-            .map(|thread| match thread.join() {
-                Ok(run) => run,
-                Err(panic) => std::panic::resume_unwind(panic),
-            })
-    });
-    match done {
-        Ok(Ok(run)) => run,
-        Ok(Err(why)) | Err(why) => nothing(why),
-    }
+            .join()
+            .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    })
 }
 
 /// A run that could not begin.
-fn nothing(why: String) -> Run {
+pub(crate) fn nothing(why: String) -> Run {
     Run {
-        sent: Vec::new(),
         stuck: Some(Stuck::Source(why)),
-        state: State::default(),
-        broken: Vec::new(),
-        resting: 0,
-        kills: 0,
-        met: Vec::new(),
-        took: Duration::ZERO,
+        ..Run::default()
     }
-}
-
-fn in_this_thread<S>(plan: &Plan, script: &S) -> Result<Run, String>
-where
-    S: for<'a> Fn(&'a World) -> BoxFuture<'a, Result<(), Stuck>>,
-{
-    // The backoff of kube's watches draws from the generator of the thread.
-    fastrand::seed(plan.seed);
-    // Given back when nothing runs any more.
-    let lease = Lease::take().map_err(|error| error.to_string())?;
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_time()
-        .start_paused(true)
-        .build()
-        .map_err(|error| error.to_string())?;
-    runtime
-        .block_on(live(plan, script, lease.charts()))
-        .map_err(|stuck| stuck.to_string())
 }
 
 async fn live<S>(plan: &Plan, script: &S, charts: Arc<Charts>) -> Result<Run, Stuck>
@@ -156,7 +148,7 @@ where
     for (request, fault) in &plan.faults {
         faults.at(*request, *fault);
     }
-    let world = World::new(plan, faults, charts).await?;
+    let world = World::new(plan, faults, charts, None).await?;
     let beginning = laws::Beginning::of(&world).await?;
     let stuck = script(&world).await.err();
     world.faults.calm();

@@ -165,6 +165,20 @@ impl Wire {
         self.ends.notify_one();
     }
 
+    /// Ends a life once this many more requests were answered and one more has taken effect.
+    pub(crate) fn kill_after(&self, requests: u64) {
+        let mut state = self.state();
+        let at = state.sent.len() as u64 + requests;
+        state.crashes.insert(at, When::After);
+    }
+
+    /// When the last request for a change was sent.
+    pub(crate) fn last_write(&self) -> Option<Duration> {
+        let state = self.state();
+        let last = state.sent.iter().rfind(|sent| sent.is_write());
+        last.map(|sent| sent.at)
+    }
+
     /// Asks the present life to end.
     fn ask_to_end(&self) {
         self.state().end.get_or_insert(End::Asked);

@@ -15,7 +15,9 @@ use jiff::Timestamp;
 use kubepkg_api::{ApiGroup, keys};
 use kubepkg_backend::v2::Backend;
 use kubepkg_backend::{HelmBackend, HelmBackendOptions};
-use kubepkg_controller::package::{self, Context, NoTelemetry, Settings};
+use kubepkg_controller::package::{self, Context, NoTelemetry, Selections, Settings};
+use kubepkg_controller::repository;
+use kubepkg_repo::Loader;
 use kubepkg_sandbox::{ApiFaults, ApiOptions, ApiServer};
 use kubepkg_source::{Charts, SourceError};
 use serde_json::{Value, json};
@@ -33,7 +35,22 @@ use crate::wire::{End, Wire};
 const PATIENCE: Duration = Duration::from_hours(2);
 
 /// The kinds that the controller works on.
-const KINDS: &[&str] = &["packagerevisions", "packages", "packagesources"];
+const KINDS: &[&str] = &[
+    "packagerevisions",
+    "packages",
+    "packagesources",
+    "repositories",
+];
+
+/// The resync interval and the retry backoff of an operator with [`Extras`]: long, so that waiting costs few requests.
+pub(crate) const RESYNC: Duration = Duration::from_mins(20);
+
+/// Makes the operator also run the Repository controller.
+pub(crate) struct Extras {
+    pub(crate) loader: Loader,
+    /// Replaces the helm backend.
+    pub(crate) wrap: fn(Arc<dyn Backend>) -> Arc<dyn Backend>,
+}
 
 /// Why a run did not come to its end.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -70,6 +87,9 @@ pub enum Stuck {
     /// The chart source can't be made.
     #[error("the chart source: {0}")]
     Source(String),
+    /// The client could not connect.
+    #[error("failed to open the cluster: {0}")]
+    Client(String),
 }
 
 impl From<SourceError> for Stuck {
@@ -114,6 +134,7 @@ impl World {
         plan: &Plan,
         faults: ApiFaults,
         charts: Arc<Charts>,
+        extras: Option<Extras>,
     ) -> Result<Self, Stuck> {
         let start: Timestamp = START.parse().unwrap_or(Timestamp::UNIX_EPOCH);
         let options = ApiOptions::default()
@@ -128,6 +149,7 @@ impl World {
             wire: wire.clone(),
             clock: Arc::clone(&clock),
             charts,
+            extras,
             group: group.clone(),
             packages: match plan.packages {
                 [_] => vec![None],
@@ -483,6 +505,7 @@ struct Life {
     wire: Wire,
     clock: Arc<SimulatedClock>,
     charts: Arc<Charts>,
+    extras: Option<Extras>,
     group: ApiGroup,
     /// The packages that have a controller each; none for one that sees all.
     packages: Vec<Option<String>>,
@@ -497,31 +520,47 @@ impl Life {
             ..HelmBackendOptions::default()
         };
         let charts = Arc::clone(&self.charts);
-        let backend: Arc<dyn Backend> =
+        let mut backend: Arc<dyn Backend> =
             Arc::new(HelmBackend::new(self.wire.client(None), charts, options));
-        let settings = Settings {
+        let mut settings = Settings {
             retry_backoff: Duration::from_hours(1),
             retry_backoff_max: Duration::from_hours(1),
             ..Settings::new(backend.capabilities())
         };
         let (stop, stopped) = watch::channel(false);
-        let controllers = self.packages.iter().map(|only| {
+        let asked = || {
+            let mut stopped = stopped.clone();
+            async move {
+                let _ = stopped.wait_for(|stop| *stop).await;
+            }
+        };
+        let now = || {
             let clock = Arc::clone(&self.clock);
-            let context = Context::with_backend(
+            move || kubepkg_helm::Clock::now(&*clock)
+        };
+        let (selections, mut controllers) = (Selections::default(), Vec::new());
+        if let Some(Extras { loader, wrap }) = &self.extras {
+            backend = wrap(backend);
+            (settings.recheck, settings.retry_backoff) = (RESYNC, RESYNC);
+            let (client, group) = (self.wire.client(None), self.group.clone());
+            let context =
+                repository::Context::new(client, group, loader.clone(), selections.clone());
+            controllers.push(tokio::spawn(repository::run(context, asked())));
+        }
+        for only in &self.packages {
+            let mut context = Context::with_backend(
                 self.wire.client(only.as_deref()),
                 self.group.clone(),
                 Arc::clone(&backend),
                 settings.clone(),
                 Arc::new(NoTelemetry),
             )
-            .with_clock(move || kubepkg_helm::Clock::now(&*clock));
-            let mut stopped = stopped.clone();
-            let asked = async move {
-                let _ = stopped.wait_for(|stop| *stop).await;
-            };
-            tokio::spawn(package::run(Arc::new(context), 1, asked))
-        });
-        let controllers = controllers.collect();
+            .with_clock(now());
+            if self.extras.is_some() {
+                context = context.with_selections(selections.clone());
+            }
+            controllers.push(tokio::spawn(package::run(Arc::new(context), 1, asked())));
+        }
         Lived { stop, controllers }
     }
 }

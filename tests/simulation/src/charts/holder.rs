@@ -18,7 +18,7 @@ pub(crate) const OBJECTS: [(&str, &str); 4] = [
 pub(crate) const ADOPTED: usize = 3;
 
 /// A hook that the API server rejects, after the chart's objects are applied.
-const FAILING_HOOK: &str = "{apiVersion: v1, kind: ConfigMap, data: {'not a key': x}, \
+pub(crate) const FAILING_HOOK: &str = "{apiVersion: v1, kind: ConfigMap, data: {'not a key': x}, \
     metadata: {name: hook, annotations: {helm.sh/hook: 'post-install,post-upgrade'}}}";
 
 pub(crate) fn collection(kind: &str) -> String {

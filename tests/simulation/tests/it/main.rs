@@ -5,3 +5,4 @@ mod faults;
 mod histories;
 mod hub;
 mod platform;
+mod safety;

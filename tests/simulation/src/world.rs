@@ -544,7 +544,8 @@ impl Life {
             (settings.recheck, settings.retry_backoff) = (RESYNC, RESYNC);
             let (client, group) = (self.wire.client(None), self.group.clone());
             let context =
-                repository::Context::new(client, group, loader.clone(), selections.clone());
+                repository::Context::new(client, group, loader.clone(), selections.clone())
+                    .with_clock(now());
             controllers.push(tokio::spawn(repository::run(context, asked())));
         }
         for only in &self.packages {

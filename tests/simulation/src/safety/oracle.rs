@@ -189,6 +189,13 @@ impl Tracked {
         self.object["metadata"]["annotations"][format!("kubepkg.dev/{name}")].is_string()
     }
 
+    /// Whether it carries a plan that has not ended.
+    fn leads_plan(&self) -> bool {
+        let plan = text(&self.object["metadata"]["annotations"]["kubepkg.dev/plan"]);
+        serde_json::from_str::<Value>(plan)
+            .is_ok_and(|plan| !matches!(text(&plan["stage"]), "Undone" | "Failed"))
+    }
+
     fn condition(&self, kind: &str) -> &Value {
         let conditions = self.object["status"]["conditions"].as_array();
         let found = conditions.into_iter().flatten().find(|c| c["type"] == kind);
@@ -274,7 +281,7 @@ impl Oracle {
 
     pub(super) fn is_busy(&self) -> bool {
         let mut packages = self.packages.values();
-        packages.any(|package| package.in_phase(Phase::InProgress).next().is_some())
+        packages.any(|p| p.leads_plan() || p.in_phase(Phase::InProgress).next().is_some())
     }
 
     /// One line about what runs.

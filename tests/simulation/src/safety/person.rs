@@ -95,7 +95,7 @@ impl Person<'_> {
                 let rollback = cluster.rollback(name, to, false).await?;
                 return Ok(Told::Restores(rollback.to.try_into()?));
             }
-            Step::Retry(_) => return Err("LEAD".into()),
+            Step::Retry(name) => drop(cluster.retry(&[name], false).await?),
             Step::Remove(name, how) => return self.remove(name, how).await,
             Step::Lock => {
                 let lock = Lock::of_running(&cluster.inventory().await?.0)?;
@@ -163,7 +163,7 @@ impl Person<'_> {
             }
         };
         let applied = if atomic {
-            installer.apply(&proposal).await // LEAD
+            installer.apply_atomic(&proposal).await
         } else {
             installer.apply(&proposal).await
         };
@@ -199,13 +199,12 @@ impl Person<'_> {
         }
         let (mut view, _) = self.cluster.inventory().await?;
         if self.sabotage == Some(Sabotage::IgnoreRevisions) {
-            view.revisions_mut().clear();
+            view.revisions.clear();
         }
         let plan = view.removal(&[name.parse()?], how == Removal::Autoremove)?;
-        let options = RemoveOptions::default();
-        if matches!(how, Removal::KeepVolumes | Removal::Orphan) {
-            return Err("LEAD".into());
-        }
+        let mut options = RemoveOptions::default();
+        options.keep_volumes = how == Removal::KeepVolumes;
+        options.orphan = how == Removal::Orphan;
         self.cluster.uninstall(&view, &plan, options).await?;
         let removed = plan.into_iter().map(|step| step.package);
         Ok(Told::Removes(removed.collect()))

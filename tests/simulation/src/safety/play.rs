@@ -21,7 +21,7 @@ use crate::run::{Plan, Run, isolated, nothing};
 use crate::sweep::Finding;
 use crate::world::{Extras, Stuck, World};
 
-/// The cluster is at rest when no revision is in progress and the operator has written nothing for this long.
+/// The cluster is at rest when no revision or plan is in progress and the operator has written nothing for this long.
 const QUIET: Duration = Duration::from_secs(20);
 /// The time to come to rest: enough for two upgrade timeouts.
 const PATIENCE: Duration = Duration::from_mins(25);
@@ -105,9 +105,8 @@ async fn live(played: &mut Played, charts: Arc<Charts>) -> Result<Run, Stuck> {
     let mut shown = String::new();
     for (at, step) in played.steps.iter().enumerate() {
         let before = world.wire.count();
-        let refusal = judge.perform(&mut person, step).await?;
-        let refusal = refusal.map(|why| format!("  (refused: {why})"));
-        (played.transcript).push(format!("{step}{}", refusal.unwrap_or_default()));
+        let remark = judge.perform(&mut person, step).await?;
+        played.transcript.push(format!("{step}{remark}"));
         let next = played.steps.get(at + 1);
         let hurries = match (step, next, played.steps.get(at + 2)) {
             // A backup is made at rest.
@@ -152,25 +151,31 @@ struct Judge<'a> {
 }
 
 impl Judge<'_> {
-    /// Returns why the step was refused, if it was.
-    async fn perform(
-        &mut self,
-        person: &mut Person<'_>,
-        step: &Step,
-    ) -> Result<Option<String>, Stuck> {
+    /// Returns a remark for the transcript: the plan, or why the step was refused.
+    async fn perform(&mut self, person: &mut Person<'_>, step: &Step) -> Result<String, Stuck> {
         if *step == Step::Meanwhile {
-            return Ok(None);
+            return Ok(String::new());
         }
         let start = now(self.world).await?;
         let told = match Box::pin(person.perform(step)).await {
             Ok(told) => told,
-            Err(refusal) => return Ok(Some(kubepkg_api::chain(&*refusal).replace('\n', " "))),
+            Err(refusal) => {
+                let why = kubepkg_api::chain(&*refusal).replace('\n', " ");
+                return Ok(format!("  (refused: {why})"));
+            }
+        };
+        let remark = match &told {
+            Told::Plan(planned) => {
+                let planned = Vec::from_iter(planned.iter().map(ToString::to_string));
+                format!("  (plans {})", planned.join(", "))
+            }
+            _ => String::new(),
         };
         // Paused time only passes when every task waits, so the operator has then seen the step.
         self.world.pass(Duration::from_millis(1)).await;
         self.marks.push_back((start, Some((step.clone(), told))));
         self.marks.push_back((now(self.world).await?, None));
-        Ok(None)
+        Ok(remark)
     }
 
     async fn settle(&mut self) -> Result<Result<(), Violation>, Stuck> {

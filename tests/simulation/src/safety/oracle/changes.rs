@@ -49,7 +49,6 @@ impl Oracle {
             let package = self.tracked(name);
             package.wish.is_inherited = !package.live.is_null();
             package.wish.may_move = true;
-            package.applied = Value::Null;
         } else if old != new {
             let wish = &package.wish;
             let is_planned = match self.step {
@@ -109,7 +108,7 @@ impl Oracle {
                 is_requested,
                 "the objects of {name} were deleted without a request"
             );
-            package.live = Value::Null;
+            (package.live, package.applied) = (Value::Null, Value::Null);
             package.tiers.clear();
             return Ok(());
         }

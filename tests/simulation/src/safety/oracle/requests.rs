@@ -136,6 +136,7 @@ impl Oracle {
                 self.tracked(name).wish.pin = None;
             }
         }
+        let is_provided = |capability| planned.iter().any(|other| provides(other, capability));
         for &to in planned {
             let package = &self.packages[to.package];
             let from = package.running();
@@ -150,7 +151,9 @@ impl Oracle {
                 "the plan has {to}, although the package is {}",
                 forbidden.unwrap_or_default()
             );
-            let is_new = !package.wish.planned.contains(&to) && !package.active().any(|r| r == to);
+            let has_had = package.revisions.values().any(|r| r.release == to)
+                && from.is_none_or(|from| from.repository() == to.repository());
+            let is_new = !has_had && !package.wish.planned.contains(&to);
             ensure!(
                 6,
                 !(is_new && self.offer.shadows(to)),
@@ -171,6 +174,7 @@ impl Oracle {
                         .iter()
                         .any(|other| other.package == dependent.package)
                         && !self.packages[dependent.package].wish.may_move
+                        && !(accepts(dependent, to) && dependent.lists("needs:").all(is_provided))
                 });
                 ensure!(
                     3,

@@ -37,19 +37,16 @@ impl Oracle {
         if is_complete {
             offer.possible.clone_from(&offer.now);
         }
-        let has_plan = self.existing().any(|(_, p)| p.has_annotation("plan"));
         for package in self.packages.values_mut() {
             let is_done = is_complete && package.is_ready() && !package.is_suspended();
             let runs = package.running().is_some();
             let wish = &mut package.wish;
-            if is_done && !has_plan {
+            if is_done {
                 wish.may_move = false;
                 wish.planned.clear();
             }
-            if !has_plan {
-                (wish.may_undo, wish.may_restore) = (false, false);
-                (wish.rollback, wish.removal) = (None, None);
-            }
+            (wish.may_undo, wish.may_restore) = (false, false);
+            (wish.rollback, wish.removal) = (None, None);
             wish.is_inherited &= !runs;
             package.rested = Rested {
                 running: package.running(),
@@ -290,7 +287,8 @@ fn true_status(name: Name, package: &Tracked) -> Checked {
         .unwrap_or(running.version);
     ensure!(
         9,
-        reported == live,
+        // Only the chart's version is known of a release that another tool has upgraded.
+        reported == live || (Some(reported) == chart && package.live != package.applied),
         "{name} reports version {reported}, but {live} runs"
     );
     ensure!(

@@ -162,7 +162,7 @@ impl Artifact {
         }
         match put(0).await {
             Err(error) if !error.is_transient() && self.layers.contains_key(HOLDINGS_FILE) => {
-                put(1).await?
+                put(1).await?;
             }
             outcome => outcome?,
         }

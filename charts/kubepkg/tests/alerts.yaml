@@ -3,6 +3,17 @@ rule_files: [../files/alerts.yaml]
 tests:
   - interval: 1m
     input_series:
+      - {series: 'kubepkg_package_healthy{package="a"}', values: '0x10'}
+      - {series: 'kubepkg_package_healthy{package="b"}', values: '0x3 1x7'}
+    alert_rule_test:
+      - {alertname: KubepkgPackageUnhealthy, eval_time: 4m, exp_alerts: []}
+      - alertname: KubepkgPackageUnhealthy
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, package: a}
+            exp_annotations: {summary: A workload of package a has lacked pods for 5 minutes}
+  - interval: 1m
+    input_series:
       - {series: 'kubepkg_package_ready{package="a",pod="old"}', values: '0x9 stale'}
       - {series: 'kubepkg_package_ready{package="a",pod="new"}', values: '_x10 0x10'}
       - {series: 'kubepkg_package_ready{package="b"}', values: '1x20'}

@@ -250,11 +250,11 @@ impl Importer {
             .count()
             == 1;
         let long = format!("{}-{}", release.namespace, release.name);
-        let mut names = is_unique
+        let mut candidates = is_unique
             .then(|| release.name.clone())
             .into_iter()
             .chain([long.clone()]);
-        names
+        candidates
             .find(is_free)
             .ok_or(format!("the package name {long} is taken or invalid"))
     }

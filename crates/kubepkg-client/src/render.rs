@@ -4,7 +4,7 @@ mod error;
 mod format;
 mod order;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures::{StreamExt, TryStreamExt};
 use kubepkg_api::{Requirement, Variant};

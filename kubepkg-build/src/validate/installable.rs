@@ -28,13 +28,13 @@ pub(super) fn check(recipe: &Recipe, built: &BuiltPackage) -> Vec<(Level, Diagno
             let (Some(chart), Some(renderer)) = (chart, renderer(component)) else {
                 continue;
             };
-            let rendered = renderer.render(&chart.chart, &Values::default());
+            let output = renderer.render(&chart.chart, &Values::default());
             if !checked.contains(&&chart.name) {
                 checked.push(&chart.name);
                 let found = &mut Findings::new(recipe, chart, &mut all);
-                check_chart(recipe, chart, &renderer, rendered.as_ref(), found);
+                check_chart(recipe, chart, &renderer, output.as_ref(), found);
             }
-            releases.push((chart, objects(chart, rendered.as_ref())));
+            releases.push((chart, objects(chart, output.as_ref())));
         }
         let surroundings = Surroundings {
             recipe,
@@ -60,7 +60,7 @@ fn check_chart(
     recipe: &Recipe,
     chart: &BuiltChart,
     renderer: &Renderer,
-    rendered: Option<&Rendered>,
+    output: Option<&Rendered>,
     found: &mut Findings<'_>,
 ) {
     renderer.check_templates(chart, found);
@@ -71,33 +71,33 @@ fn check_chart(
         .filter(|it| !it.values.is_empty())
     {
         values::check_schema(chart, found);
-        values::check_keys(chart, &spec.values, renderer, rendered, found);
+        values::check_keys(chart, &spec.values, renderer, output, found);
     }
-    if let Some(rendered) = rendered {
-        renderer.compare(recipe, chart, rendered, found);
-        if least_record_size(chart, rendered).is_some_and(|size| size > MAX_RECORD_BYTES) {
+    if let Some(output) = output {
+        renderer.compare(recipe, chart, output, found);
+        if least_record_size(chart, output).is_some_and(|size| size > MAX_RECORD_BYTES) {
             let message = "the release record will exceed 1 MiB; exclude files, split the chart or set crdsDir";
             found.add(Level::Warning, "", message);
         }
     }
 }
 
-fn least_record_size(chart: &BuiltChart, rendered: &Rendered) -> Option<usize> {
+fn least_record_size(chart: &BuiltChart, output: &Rendered) -> Option<usize> {
     let mut parts = Tree::default();
     let files = chart.chart.templates.iter().chain(&chart.chart.files);
     let mut content: Vec<u8> = files.flat_map(|file| file.data.iter().copied()).collect();
-    content.extend(rendered.manifest.as_bytes());
+    content.extend(output.manifest.as_bytes());
     (content.len() > MAX_RECORD_BYTES / 2).then_some(())?;
     parts.insert("record", content).ok()?;
     Some(parts.pack().ok()?.len() / 3 * 4)
 }
 
 /// The objects that can be read. Others are reported with the chart's contents.
-fn objects(chart: &BuiltChart, rendered: Option<&Rendered>) -> Vec<Object> {
-    let crds = rendered.map_or_else(|| chart.chart.crds(), |it| it.crds.clone());
+fn objects(chart: &BuiltChart, output: Option<&Rendered>) -> Vec<Object> {
+    let crds = output.map_or_else(|| chart.chart.crds(), |it| it.crds.clone());
     let crds = crds
         .iter()
         .flat_map(|file| manifest::parse(&file.path, &file.data));
-    let templated = rendered.and_then(|it| crate::contents::rendered_objects(it).ok());
+    let templated = output.and_then(|it| crate::contents::rendered_objects(it).ok());
     crds.chain(templated).flatten().collect()
 }

@@ -47,7 +47,7 @@ pub(super) fn check_keys(
     built: &BuiltChart,
     values: &Map<String, Value>,
     renderer: &Renderer,
-    rendered: Option<&Rendered>,
+    output: Option<&Rendered>,
     found: &mut Findings<'_>,
 ) {
     let Some(upstream) = &built.upstream else {
@@ -80,7 +80,7 @@ pub(super) fn check_keys(
         without.values = Some(Values::from_json(rest));
         let other = renderer.render(&without, &Values::default());
         if other.as_ref().map(|it| (&it.manifest, &it.hooks))
-            != rendered.map(|it| (&it.manifest, &it.hooks))
+            != output.map(|it| (&it.manifest, &it.hooks))
         {
             continue;
         }

@@ -62,10 +62,9 @@ async fn refresh(
         .is_some_and(|at| at <= (context.now)())
     {
         state.send_modify(|state| {
-            let subscription = state.subscriptions.get_mut(name);
-            subscription
-                .into_iter()
-                .for_each(|expired| expired.accepted = None);
+            if let Some(expired) = state.subscriptions.get_mut(name) {
+                expired.accepted = None;
+            }
         });
     }
     let result = context

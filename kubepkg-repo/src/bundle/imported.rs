@@ -135,7 +135,7 @@ impl Verified {
         let earlier = artifact.files().await.map_err(unreadable)?;
         let holdings = self.holdings(repository, &earlier)?;
         let (mut files, warning) =
-            match check_successor(repository, &earlier, url, self.verified_at).await {
+            match check_successor(repository, &earlier, url, self.checked_at).await {
                 Err(BundleError::Replace(_, error))
                     if matches!(*error, LoadError::IndexRollback { .. }) =>
                 {

@@ -29,7 +29,7 @@ pub struct Verified {
     pub(super) members: Vec<Member>,
     pub(super) graphs: Vec<Graph>,
     pub(super) policy: ImportPolicy,
-    pub(super) verified_at: Timestamp,
+    pub(super) checked_at: Timestamp,
 }
 
 impl Bundle {
@@ -90,7 +90,7 @@ impl Bundle {
             members,
             graphs,
             policy: policy.clone(),
-            verified_at: now,
+            checked_at: now,
         };
         verified.check_entries()?;
         verified.check_content(progress).await?;

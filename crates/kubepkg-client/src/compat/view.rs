@@ -33,7 +33,11 @@ impl From<Inventory> for View {
 
 impl AsInventory for View {
     fn inventory(&self) -> Cow<'_, Inventory> {
-        Cow::Owned(Inventory::of(convert(self.packages.clone()), convert(self.sources.clone()), self.served.clone()))
+        Cow::Owned(Inventory::of(
+            convert(self.packages.clone()),
+            convert(self.sources.clone()),
+            self.served.clone(),
+        ))
     }
 }
 

@@ -20,7 +20,7 @@ use crate::extensions::Extensions;
 #[derive(Debug, clap::Subcommand)]
 pub(crate) enum Command {
     /// Search the repositories for packages
-    Search(search::Arguments),
+    Search(Box<search::Arguments>),
     /// Subscribe to repositories, or publish one
     #[command(subcommand)]
     Repo(Repo),

@@ -14,7 +14,7 @@ pub(crate) enum Command {
     /// Start an embedded cluster with simulated pods and an operator
     Sandbox(serve::Arguments),
     /// Test a package on an embedded cluster: install, upgrade, roll back, remove
-    Test(test::Arguments),
+    Test(Box<test::Arguments>),
     /// Run a demo on an embedded cluster
     Demo(demo::Arguments),
 }

@@ -6,10 +6,10 @@ use jiff::Timestamp;
 use kubepkg_build::Recipe;
 use kubepkg_repo::{IndexBuilder, sign_source};
 
-use crate::recipes::Settings;
 use crate::context::Context;
 use crate::error::CliError;
 use crate::extensions::Extensions;
+use crate::recipes::Settings;
 use crate::repositories::remote;
 use crate::show::count;
 use crate::signing::{SigningArgs, private_keys, signers, unpublished};

@@ -168,14 +168,14 @@ fn check_nothing_lost(
         let kept = new
             .package(package.name())
             .map_or(&[][..], |package| package.releases());
-        let lost = package.releases().iter().find(|old| {
+        let dropped = package.releases().iter().find(|old| {
             !kept
                 .iter()
                 .any(|new| (new.version(), new.build()) == (old.version(), old.build()))
         });
-        if let Some(lost) = lost {
+        if let Some(dropped) = dropped {
             return Err(CliError::with_hints(
-                format!("{} is newer than the merged index, which lacks {} {lost}", output.display(), package.name()),
+                format!("{} is newer than the merged index, which lacks {} {dropped}", output.display(), package.name()),
                 ["the server may have gone back to an old index; merge this file instead, or delete it".to_owned()],
             ));
         }

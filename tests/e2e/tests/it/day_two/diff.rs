@@ -233,10 +233,11 @@ async fn dangers(case: Case<'_>) {
         "2.0.0",
         &[&case.component("app", &[&web, &config("theirs", "1")])],
     );
-    let text = kubepkg(&case, "plan", &[&next, "--diff"])
-        .ok()
-        .unwrap()
-        .replace(&format!("{}/", case.name), "");
+    case.configure(json!({"spec": {"volumePolicy": "Delete"}}))
+        .await;
+    let plan = kubepkg(&case, "plan", &[&next, "--diff"]);
+    assert_eq!(plan.code, 1, "{plan:?}");
+    let text = plan.out.replace(&format!("{}/", case.name), "");
     for (heading, warning) in [
         (
             "update Deployment web",

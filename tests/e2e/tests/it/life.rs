@@ -307,8 +307,14 @@ async fn rolls_back_by_hand_and_holds() -> Result<(), Error> {
     stage
         .kubectl(&["annotate", &stage.kind("package"), "shop", &refused])?
         .ok()?;
-    stage.until_ready_is("shop", "False RollbackFailed").await?;
-    assert_eq!(stage.message("shop")?, "there is no revision 77");
+    let condition = "--for=condition=RollbackRefused";
+    let package = stage.kind("package");
+    stage
+        .kubectl(&["wait", &package, "shop", condition, "--timeout=2m"])?
+        .ok()?;
+    let status = stage.get(&package, "shop")?.unwrap()["status"].to_string();
+    assert!(status.contains("there is no revision 77"), "{status}");
+    assert_eq!(stage.ready("shop")?, "True RolledBack");
     Ok(())
 }
 

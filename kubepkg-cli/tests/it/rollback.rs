@@ -41,7 +41,10 @@ async fn asks_for_the_newest_earlier_revision_that_was_applied() {
     let asked = desk.run(&["rollback", "a"]);
     assert_eq!(
         (asked.code, asked.stdout),
-        (0, format!("{plan}package a: rollback to revision 1 requested\n"))
+        (
+            0,
+            format!("{plan}package a: rollback to revision 1 requested\n")
+        )
     );
     assert_eq!(
         desk.package("a").await.annotations()[keys::ROLLBACK_TO],

@@ -55,6 +55,17 @@ pub(super) fn history(seed: u64) -> Vec<Step> {
         let step = author.step();
         author.steps.push(step);
     }
+    // Whatever state the history has reached, a major upgrade can be taken back, and a removal respects what runs.
+    if let Some(major) = find(cast[0], "2.0.0", 0).filter(|_| author.rng.bool()) {
+        let pinned = major.requires();
+        let pinned = pinned.filter_map(|(package, version)| find(package, version, 0));
+        author.steps.extend([
+            Step::Publish(pinned.chain([major]).collect()),
+            Step::Plan(Command::Upgrade(major.package), false),
+            Step::RollBack(major.package, None),
+        ]);
+    }
+    author.steps.push(Step::Remove("db", Removal::Autoremove));
     author.steps
 }
 

@@ -80,12 +80,12 @@ fn finds_a_backend_that_deletes_volumes_and_shrinks_the_history() {
 
 #[test]
 fn finds_a_removal_that_ignores_what_runs() {
-    finds(Sabotage::IgnoreRevisions, 3, 0);
+    finds(Sabotage::IgnoreRevisions, 3, 61);
 }
 
 #[test]
 fn finds_a_selector_that_takes_the_newest_offer() {
-    finds(Sabotage::SelectNewest, 4, 0);
+    finds(Sabotage::SelectNewest, 4, 35);
 }
 
 #[test]

@@ -129,8 +129,13 @@ impl Stage<'_, '_> {
     }
 
     /// Runs a command and returns its results. Its progress messages are shown only if it ends unexpectedly.
-    async fn run(&self, (line, expected): &Line, context: &mut Context) -> Result<String, CliError> {
-        let [results, messages] = ["results", "messages"].map(|name| self.sandbox.folder().join(name));
+    async fn run(
+        &self,
+        (line, expected): &Line,
+        context: &mut Context,
+    ) -> Result<String, CliError> {
+        let [results, messages] =
+            ["results", "messages"].map(|name| self.sandbox.folder().join(name));
         let out = Out::new(
             Box::new(File::create(&results)?),
             Box::new(File::create(&messages)?),

@@ -257,7 +257,7 @@ fn many(arguments: &Arguments, seeds: u64) -> ExitCode {
         rows.push(row("safety rules", tally, &findings, begun));
     }
     if runs(Only::Atomic) && arguments.scenario.is_none() {
-        let requests = Vec::from_iter(0..safety::atomic_upgrade(None).last_requests as u64);
+        let requests = (0..safety::atomic_upgrade(None).last_requests as u64).collect::<Vec<_>>();
         let (tally, findings) = in_parallel(&requests, |at| safety::check_atomic(*at));
         rows.push(row("atomic upgrade", tally, &findings, begun));
     }

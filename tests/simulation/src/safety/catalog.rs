@@ -222,8 +222,8 @@ impl Release {
         let capabilities = self.lists("needs:").map(|name| json!({"capability": name}));
         let mut spec = json!({
             "version": self.version, "build": self.build,
-            "provides": Vec::from_iter(self.lists("provides:")), "conflicts": Vec::from_iter(self.lists("conflicts:")),
-            "variants": [{"name": "default", "requires": Vec::from_iter(packages.chain(capabilities))}],
+            "provides": self.lists("provides:").collect::<Vec<_>>(), "conflicts": self.lists("conflicts:").collect::<Vec<_>>(),
+            "variants": [{"name": "default", "requires": packages.chain(capabilities).collect::<Vec<_>>()}],
         });
         if !self.is("meta") {
             spec["rollback"] = json!({"safe": !self.is("unsafe")});

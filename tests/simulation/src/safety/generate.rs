@@ -45,7 +45,9 @@ pub(super) fn history(seed: u64) -> Vec<Step> {
                 .chain(find("cache", "1.0.3", 0)),
         );
     }
-    author.steps.push(Step::Publish(Vec::from_iter(initial)));
+    author
+        .steps
+        .push(Step::Publish(initial.into_iter().collect::<Vec<_>>()));
     let install = |name: &Name| Step::Plan(Command::Install(name, ""), false);
     author.steps.extend(first.iter().map(install));
     for _ in 0..author.rng.usize(STEPS) {
@@ -88,7 +90,9 @@ impl Author {
         // A meta package has no values and no Helm release.
         let member = if name == "platform" { "db" } else { name };
         let repository = self.pick(&[MAIN, MAIN, MAIN, MIRROR]);
-        let published = Vec::from_iter(releases(name).filter(|r| self.published.contains(r)));
+        let published = releases(name)
+            .filter(|r| self.published.contains(r))
+            .collect::<Vec<_>>();
         let Some(release) = self.rng.choice(published.iter().copied()) else {
             return self.publish(name);
         };
@@ -143,7 +147,9 @@ impl Author {
 
     /// Publishes a release, more often an early one, and usually the versions that it pins.
     fn publish(&mut self, name: Name) -> Step {
-        let new = Vec::from_iter(releases(name).filter(|r| !self.published.contains(r)));
+        let new = releases(name)
+            .filter(|r| !self.published.contains(r))
+            .collect::<Vec<_>>();
         if new.is_empty() {
             return Step::Wait;
         }

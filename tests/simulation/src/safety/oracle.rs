@@ -160,8 +160,8 @@ fn provides(release: Known, capability: &str) -> bool {
 
 /// Whether `other` satisfies every constraint that `requirer` has on its package.
 fn accepts(requirer: Known, other: Known) -> bool {
-    let mut requires = requirer.requires();
-    requires.all(|(name, constraint)| name != other.package || satisfies(other.version, constraint))
+    let mut needs = requirer.requires();
+    needs.all(|(name, constraint)| name != other.package || satisfies(other.version, constraint))
 }
 
 fn requires(requirer: Known, package: &str) -> bool {
@@ -250,7 +250,7 @@ impl Tracked {
         let hold = hold.map(|hold| hold.release);
         let other = |kept: &Known| *kept != release;
         match hold {
-            Some(held) => other(&held).then(|| format!("rolled back to {held}")),
+            Some(kept) => other(&kept).then(|| format!("rolled back to {kept}")),
             None => (pin.map(|pin| format!("pinned to {pin}")))
                 .or(lock.filter(other).map(|lock| format!("locked to {lock}"))),
         }
@@ -294,7 +294,7 @@ impl Oracle {
             let reason = reason.replace("ReconciliationSucceeded", "Ready");
             format!("{running} [{}] {reason}", package.constraint())
         });
-        Vec::from_iter(packages).join(", ")
+        packages.collect::<Vec<_>>().join(", ")
     }
 
     fn existing(&self) -> impl Iterator<Item = (Name, &Tracked)> {

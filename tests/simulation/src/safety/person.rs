@@ -125,8 +125,8 @@ impl Person<'_> {
         let (world, now) = (self.world, self.world.server.now());
         let path = world.path(plural, name);
         if world.get(&path).await?.is_some() {
-            let patch = json!({"metadata": {"annotations": {keys::REQUESTED_AT: now.to_string()}}});
-            world.ask(Method::PATCH, &path, MERGE, &patch).await?;
+            let body = json!({"metadata": {"annotations": {keys::REQUESTED_AT: now.to_string()}}});
+            world.ask(Method::PATCH, &path, MERGE, &body).await?;
         }
         Ok(())
     }
@@ -172,9 +172,9 @@ impl Person<'_> {
             Ok(_) | Err(ClientError::Stale(_)) => {}
             Err(error) => return Err(error.into()),
         }
-        let planned = proposal.packages().iter();
-        let planned = planned.filter_map(|p| find(&p.name, &p.source.version, p.source.build));
-        Ok(Told::Plan(planned.collect()))
+        let steps = proposal.packages().iter();
+        let steps = steps.filter_map(|p| find(&p.name, &p.source.version, p.source.build));
+        Ok(Told::Plan(steps.collect()))
     }
 
     async fn rotate(&self, name: &str, n: u8) -> Result<(), Refusal> {
@@ -184,9 +184,9 @@ impl Person<'_> {
         let path = format!("/api/v1/namespaces/apps/secrets/{name}");
         self.world.apply(&path, secret).await?;
         let reference = json!({"kind": "Secret", "name": name, "valuesKey": "password", "targetPath": "password"});
-        let patch = json!({"spec": {"components": {name: {"valuesFrom": [reference]}}}});
+        let body = json!({"spec": {"components": {name: {"valuesFrom": [reference]}}}});
         let path = self.world.path("packages", name);
-        self.world.ask(Method::PATCH, &path, MERGE, &patch).await?;
+        self.world.ask(Method::PATCH, &path, MERGE, &body).await?;
         Ok(())
     }
 

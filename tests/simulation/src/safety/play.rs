@@ -166,7 +166,7 @@ impl Judge<'_> {
         };
         let remark = match &told {
             Told::Plan(planned) => {
-                let planned = Vec::from_iter(planned.iter().map(ToString::to_string));
+                let planned = planned.iter().map(ToString::to_string).collect::<Vec<_>>();
                 format!("  (plans {})", planned.join(", "))
             }
             _ => String::new(),
@@ -207,7 +207,7 @@ impl Judge<'_> {
         ];
         let changed = collections.iter().filter(|_| until > self.read);
         let events = join_all(changed.map(|path| world.events(path, &after))).await;
-        let mut events = Vec::from_iter(events.into_iter().flatten());
+        let mut events = events.into_iter().flatten().collect::<Vec<_>>();
         events.retain(|(_, object)| version(object) <= until);
         events.sort_by_key(|(_, object)| version(object));
         self.read = until;

@@ -43,14 +43,14 @@ pub(super) async fn select_newest(world: &World, sites: &Sites) -> Result<(), St
             package["metadata"]["name"] == release.package && satisfies(release.version, constraint)
         });
         let Some(release) = newest else { continue };
-        let patch = json!([
+        let body = json!([
             {"op": "add", "path": "/metadata/labels", "value": {}},
             {"op": "add", "path": "/spec", "value": release.spec()},
         ]);
         let path = world.path("packagesources", release.package);
         if world.get(&path).await?.is_some() {
             let content = "application/json-patch+json";
-            world.ask(Method::PATCH, &path, content, &patch).await?;
+            world.ask(Method::PATCH, &path, content, &body).await?;
         }
     }
     Ok(())

@@ -69,7 +69,7 @@ impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = match self {
             Self::Publish(releases) => {
-                let names = Vec::from_iter(releases.iter().map(ToString::to_string));
+                let names = releases.iter().map(ToString::to_string).collect::<Vec<_>>();
                 format!("publish {}", names.join(", "))
             }
             Self::Withdraw(release) => format!("withdraw {release}"),

@@ -39,7 +39,8 @@ fn one_seed_is_one_history_of_a_platform() {
     // Bodies differ, because the client dates its requests by the real clock.
     let requests = |seed| {
         let sent = history(seed, None).run.sent.into_iter();
-        Vec::from_iter(sent.map(|sent| (sent.at, sent.method, sent.uri, sent.status)))
+        sent.map(|sent| (sent.at, sent.method, sent.uri, sent.status))
+            .collect::<Vec<_>>()
     };
     assert!(requests(4) == requests(4));
 }

@@ -171,13 +171,13 @@ impl Oracle {
 
     fn start(&mut self, number: u64, release: Known, restores: Option<u64>) -> Checked {
         let package = &self.packages[release.package];
-        let restored = restores.and_then(|number| package.revisions.get(&number));
+        let origin = restores.and_then(|number| package.revisions.get(&number));
         let revision = Revision {
             release,
             phase: Phase::InProgress,
             is_restored: restores.is_some(),
             has_run: false,
-            members: restored.map(|r| r.members.clone()).unwrap_or_default(),
+            members: origin.map(|r| r.members.clone()).unwrap_or_default(),
             tiers: self.admitted_tiers(),
         };
         let rollback = package.wish.rollback.filter(|hold| hold.release == release);
@@ -375,8 +375,9 @@ impl Oracle {
         let direct = release
             .requires()
             .filter_map(|(name, _)| self.packages[name].running());
-        let mut members =
-            Vec::from_iter(direct.flat_map(|member| [vec![member], self.members(member)].concat()));
+        let mut members = direct
+            .flat_map(|member| [vec![member], self.members(member)].concat())
+            .collect::<Vec<_>>();
         members.sort();
         members.dedup();
         members

@@ -170,11 +170,13 @@ impl Oracle {
                 let is_chosen =
                     matches!(command, Command::Install(_, constraint) if !constraint.is_empty());
                 let broken = self.broken_by(from, to).find(|dependent| {
-                    !planned
+                    let moves = planned
                         .iter()
                         .any(|other| other.package == dependent.package)
-                        && !self.packages[dependent.package].wish.may_move
-                        && !(accepts(dependent, to) && dependent.lists("needs:").all(is_provided))
+                        || self.packages[dependent.package].wish.may_move;
+                    let is_served =
+                        accepts(dependent, to) && dependent.lists("needs:").all(is_provided);
+                    !(moves || is_served)
                 });
                 ensure!(
                     3,
@@ -235,11 +237,13 @@ impl Oracle {
         Ok(releases)
     }
 
-    fn remove(&mut self, named: Name, how: Removal, names: &[String]) -> Checked {
-        let goes = |name: &str| names.iter().any(|other| other == name);
+    fn remove(&mut self, named: Name, how: Removal, removed: &[String]) -> Checked {
+        let goes = |name: &str| removed.iter().any(|other| other == name);
         let (going, staying): (Vec<_>, Vec<_>) = self.existing().partition(|(name, _)| goes(name));
         let staying = staying.iter().filter(|(_, package)| package.stays());
-        let staying = Vec::from_iter(staying.flat_map(|(_, package)| package.active()));
+        let staying = staying
+            .flat_map(|(_, package)| package.active())
+            .collect::<Vec<_>>();
         let is_checked = matches!(
             how,
             Removal::Plain | Removal::Autoremove | Removal::KeepVolumes
@@ -267,7 +271,7 @@ impl Oracle {
                 shown(requirer)
             );
         }
-        for name in Vec::from_iter(going.iter().map(|(name, _)| *name)) {
+        for name in going.iter().map(|(name, _)| *name).collect::<Vec<_>>() {
             self.release_holds(name);
             let package = self.tracked(name);
             // A removal that has started may not be changed by another request.

@@ -1,7 +1,7 @@
 //! The rules for a cluster in which nothing happens any more: the status is true, and what was due is done.
 
 use super::{Checked, Hold, Oracle, Phase, Rested, Tracked, Violation, shown, text};
-use crate::safety::catalog::{Known, releases, satisfies};
+use crate::safety::catalog::{Known, Release, releases, satisfies};
 use crate::safety::step::{Command, Name, Step};
 
 impl Oracle {
@@ -134,7 +134,7 @@ impl Oracle {
             };
             let offered = || releases(name).filter(|release| self.offer.now.contains(release));
             // `main` has the higher priority, and sorts first.
-            let supplier = offered().map(|release| release.repository()).min();
+            let supplier = offered().map(Release::repository).min();
             let newer = offered().filter(|to| {
                 *to > from
                     && [to.repository(), from.repository()].map(Some) == [supplier; 2]

@@ -39,7 +39,8 @@ fn one_seed_is_one_history_of_a_platform() {
     // Bodies differ, because the client dates its requests by the real clock.
     let requests = |seed| {
         let sent = history(seed, None).run.sent.into_iter();
-        Vec::from_iter(sent.map(|sent| (sent.at, sent.method, sent.uri, sent.status)))
+        sent.map(|sent| (sent.at, sent.method, sent.uri, sent.status))
+            .collect::<Vec<_>>()
     };
     assert!(requests(4) == requests(4));
 }
@@ -80,12 +81,12 @@ fn finds_a_backend_that_deletes_volumes_and_shrinks_the_history() {
 
 #[test]
 fn finds_a_removal_that_ignores_what_runs() {
-    finds(Sabotage::IgnoreRevisions, 3, 0);
+    finds(Sabotage::IgnoreRevisions, 3, 61);
 }
 
 #[test]
 fn finds_a_selector_that_takes_the_newest_offer() {
-    finds(Sabotage::SelectNewest, 4, 0);
+    finds(Sabotage::SelectNewest, 4, 35);
 }
 
 #[test]

@@ -50,12 +50,14 @@ async fn asks_for_the_newest_earlier_revision_that_was_applied() {
         desk.package("a").await.annotations()[keys::ROLLBACK_TO],
         "1"
     );
-    let value: Value = serde_json::from_str(
+    let mut value: Value = serde_json::from_str(
         &desk
             .run(&["rollback", "a", "--to", "3", "-o", "json"])
             .stdout,
     )
     .unwrap();
+    let plan = value.as_object_mut().unwrap().remove("plan").unwrap();
+    assert_eq!(plan["steps"][0]["revision"], 3);
     assert_eq!(
         value,
         json!({ "package": "a", "from": 3, "to": 3, "dryRun": false })

@@ -208,11 +208,12 @@ mod tests {
     }
 
     #[test]
-    fn only_a_new_digest_triggers_selection() {
+    fn only_a_new_or_lost_index_triggers_selection() {
         let mut subscription = Subscription::default();
         assert!(subscription.finish(Some(accepted("main", "1.0.0"))));
-        assert!(!subscription.finish(None));
         assert!(!subscription.finish(Some(accepted("main", "1.0.0"))));
         assert!(subscription.finish(Some(accepted("main", "1.0.1"))));
+        assert!(subscription.finish(None));
+        assert!(!subscription.finish(None));
     }
 }

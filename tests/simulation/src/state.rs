@@ -97,7 +97,7 @@ impl State {
             let status = release.info.status.to_string();
             let whole = json!([
                 status,
-                release.info.description,
+                without_pods(&release.info.description),
                 chart,
                 release.manifest,
                 marks,
@@ -203,6 +203,14 @@ fn mask(value: &mut Value) {
             fields.values_mut().for_each(mask);
         }
         Value::Array(items) => items.iter_mut().for_each(mask),
+        Value::String(text) => *text = without_pods(text),
         _ => {}
     }
+}
+
+/// A failure's message without its lines about pods, which the backend leaves out when it cannot read them.
+fn without_pods(text: &str) -> String {
+    let start = ["; pod ", "\npod "].iter().find_map(|mark| text.find(mark));
+    let (before, rest) = text.split_at(start.unwrap_or(text.len()));
+    format!("{before}{}", rest.find(')').map_or("", |end| &rest[end..]))
 }

@@ -251,8 +251,9 @@ async fn moves_both_ways(case: Case<'_>) {
     assert_eq!(case.uid(&data).await, before, "an upgrade keeps volumes");
     case.configure(json!({"spec": {"volumePolicy": "Delete"}}))
         .await;
-    case.until(&data, "the deletion of the claim", Value::is_null)
+    case.deploy(7, &[&without("first"), &without("second")])
         .await;
+    assert_eq!(case.uid(&data).await, None);
 }
 
 async fn failed_move(case: Case<'_>) {

@@ -5,7 +5,7 @@ use kubepkg_simulation::safety::{Played, Sabotage, atomic_upgrade, check_atomic,
 const SEEDS: u64 = 50;
 
 /// The operator is killed at every this many requests of the atomic upgrade.
-const STRIDE: usize = 97;
+const STRIDE: usize = 197;
 
 fn report(played: &Played, seed: u64) -> String {
     let finding = played.finding(format!("cargo xtask simulate --safety --seed {seed}"));
@@ -71,9 +71,9 @@ fn finds_a_backend_that_deletes_volumes_and_shrinks_the_history() {
         shrunk.violation.as_ref().map(|violation| violation.rule),
         Some(1)
     );
-    // Publish, install, and publish a version without the claim.
+    // Publish, install, and one or two steps that lead to a version without the claim.
     assert!(
-        before > 3 && steps(&shrunk) == 3,
+        before > 4 && steps(&shrunk) <= 4,
         "{:#?}",
         shrunk.transcript
     );

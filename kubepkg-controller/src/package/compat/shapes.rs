@@ -38,7 +38,7 @@ pub struct Observed {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[deprecated(note = "use `predict` or `reconcile`, which apply every rule")]
 pub enum Question {
-    /// Have these charts at hand: their digests.
+    /// Fetch these charts and return their digests.
     Charts(Vec<ChartSource>),
     /// How these releases stand.
     Releases(Vec<Placement>),

@@ -67,7 +67,7 @@ pub(super) fn notes(s: &State, hold: Option<&Hold>) -> Notes {
     ])
 }
 
-/// The revision that a plan would be recorded as, once every chart is at hand.
+/// The revision that a plan would be recorded as, once every chart is fetched.
 pub(super) fn draft(
     s: &State,
     graph: &Graph,

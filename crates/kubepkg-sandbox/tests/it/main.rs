@@ -13,6 +13,7 @@ mod chart_server;
 mod conformance;
 mod crd_validity;
 mod crd_vectors;
+mod docker_registry;
 mod embedded;
 mod endpoints;
 mod identities;

@@ -1,6 +1,7 @@
 //! Moving a recipe to another upstream version: new pins for sources and images, and a report of what changed.
 
 mod latest;
+mod tags;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -2,7 +2,7 @@
 
 use kubepkg_api::Version;
 
-use super::{Update, UpdateOptions, at_version};
+use super::{Update, UpdateOptions, at_version, tags};
 use crate::builder::Builder;
 use crate::error::{BuildError, Cause};
 use crate::pointer::child;
@@ -10,12 +10,15 @@ use crate::recipe::Recipe;
 use crate::recipe::format::Source;
 use crate::version;
 
+const MAX_REFERENCES_BYTES: u64 = 32 << 20;
+
 impl Builder {
     /// Like [`Builder::update`], for the newest stable release of the chart whose version or `appVersion` the recipe
-    /// has. It never goes back, and never makes a new chart a new build of the same version unless `options` names it.
+    /// has, or else for the newest stable tag of the Git repository that a URL source comes from. It never goes back,
+    /// and never makes a new chart a new build of the same version unless `options` names it.
     ///
     /// # Errors
-    /// As [`Builder::update`], or the package's version follows no chart source.
+    /// As [`Builder::update`], or the package's version follows no such source.
     pub async fn update_to_latest(
         &self,
         old: &Recipe,
@@ -42,9 +45,42 @@ impl Builder {
             }
             return Ok(update);
         }
-        Err(old.at("/spec/sources").error(
-            "the latest version is known only if a chart source has the package's version; name the version",
-        ))
+        let mut problem = "no chart or URL source has the package's version".to_owned();
+        for source in old.spec.sources.values() {
+            match Box::pin(self.latest_tag(old, source)).await {
+                Ok(Some(to)) => return self.update(old, &to, options).await,
+                Ok(None) => {}
+                Err(error) => problem = kubepkg_api::chain(&*error),
+            }
+        }
+        Err(old.at("/spec/sources").error(format!(
+            "the latest version is unknown: {problem}; name the version"
+        )))
+    }
+
+    /// The newest release of the repository behind a URL source that has the package's version.
+    async fn latest_tag(&self, old: &Recipe, source: &Source) -> Result<Option<String>, Cause> {
+        let file = match source {
+            Source::Url { url, .. } if version::replace(&url.text, old.version(), "").is_some() => {
+                &url.text
+            }
+            _ => return Ok(None),
+        };
+        let url = tags::references_url(file).ok_or("the URL names no Git repository")?;
+        let listed = self
+            .charts
+            .remote()
+            .get(&url, MAX_REFERENCES_BYTES, None)
+            .await?;
+        let references = listed.map(|document| document.bytes).unwrap_or_default();
+        let newest = tags::newest(&String::from_utf8_lossy(&references), file, old.version());
+        let newest = newest.ok_or("the URL names no tag of a Git repository")?;
+        let is_newer = Version::parse(&newest).ok() > Version::parse(old.version()).ok();
+        Ok(Some(if is_newer {
+            newest
+        } else {
+            old.version().to_owned()
+        }))
     }
 
     /// The pinned and the wanted version of a chart, and the package version that follows from the latter.

@@ -110,6 +110,44 @@ async fn the_latest_chart_is_found_but_never_becomes_a_silent_build() {
 }
 
 #[tokio::test]
+async fn the_latest_release_of_a_url_source_is_read_from_the_tags_of_its_repository() {
+    use std::io::{BufRead as _, BufReader, Write as _};
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let site = format!("http://{}", listener.local_addr().unwrap());
+    std::thread::spawn(move || {
+        for mut stream in listener.incoming().flatten() {
+            let lines = BufReader::new(&stream).lines().map_while(Result::ok);
+            let head: Vec<_> = lines.take_while(|line| !line.is_empty()).collect();
+            let body = if head[0].contains("/o/r.git/info/refs?service=git-upload-pack") {
+                "003f01 refs/tags/v1.0.0\n003f02 refs/tags/v1.1.0\n0000".to_owned()
+            } else {
+                object("ConfigMap", "a")
+            };
+            let length = body.len();
+            write!(
+                stream,
+                "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{body}"
+            )
+            .unwrap();
+        }
+    });
+    let shop = Workshop::new();
+    let latest = async |path: &str| {
+        let source = url_source(
+            &format!("{site}/{path}/v1.0.0/a.yaml"),
+            object("ConfigMap", "a"),
+        );
+        let old = Recipe::parse(shop.dir(), &recipe(&source, "")).unwrap();
+        shop.builder
+            .update_to_latest(&old, &UpdateOptions::default())
+            .await
+    };
+    let update = latest("o/r/releases/download").await.unwrap();
+    contains(&update.recipe.text(), "/download/v1.1.0/a.yaml");
+    contains(&latest("some/site").await.unwrap_err(), "name the version");
+}
+
+#[tokio::test]
 async fn init_copies_local_charts_and_manifests() {
     let image = pod("a", "{{ .Values.image }}:{{ .Values.tag }}");
     let manifest = format!(

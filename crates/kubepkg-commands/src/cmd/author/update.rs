@@ -14,7 +14,7 @@ use crate::recipes::Settings;
 pub(crate) struct Arguments {
     /// Recipe directory
     dir: PathBuf,
-    /// The new upstream version [default: the latest release of the recipe's chart]
+    /// The new upstream version [default: the latest release of the recipe's chart or Git repository]
     #[arg(long, value_name = "VERSION")]
     to: Option<String>,
     /// Version of a chart source, if it does not follow from --to

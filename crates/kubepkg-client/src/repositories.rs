@@ -23,6 +23,18 @@ pub struct Repositories {
     warnings: Vec<String>,
 }
 
+/// Drops the repositories that an unreadable one may shadow.
+pub(crate) fn unshadowed(mut catalog: Catalog, outages: &[Outage]) -> Catalog {
+    let shadowing = outages.iter().filter(|outage| outage.shadows);
+    let highest = shadowing
+        .map(|outage| (Reverse(outage.priority), outage.repository.as_str()))
+        .min();
+    catalog.retain(|other| {
+        highest.is_none_or(|down| (Reverse(other.priority()), other.name()) < down)
+    });
+    catalog
+}
+
 impl Repositories {
     /// Fetches and verifies the index of each Repository. One that fails is left out with a warning, and a plan
     /// that it could matter to is refused.
@@ -88,15 +100,7 @@ impl Repositories {
 
     /// The accepted indexes that no unreadable repository may shadow.
     pub fn unshadowed(&self) -> Catalog {
-        let shadowing = self.outages.iter().filter(|outage| outage.shadows);
-        let highest = shadowing
-            .map(|outage| (Reverse(outage.priority), outage.repository.as_str()))
-            .min();
-        let mut catalog = self.catalog.clone();
-        catalog.retain(|other| {
-            highest.is_none_or(|down| (Reverse(other.priority()), other.name()) < down)
-        });
-        catalog
+        unshadowed(self.catalog.clone(), &self.outages)
     }
 
     /// Repositories and versions that were left out, and indexes that expire soon.

@@ -8,11 +8,13 @@ use kubepkg_api::shape::{self, shapes};
 use kubepkg_api::v1::hub::{Key, ObjectKind, Set};
 use kubepkg_api::v1::{PackageSpec, Repository, RepositorySpec};
 use kubepkg_api::{ApiGroup, Kind, PackageSourceSpec, Requirement, chain};
+use kubepkg_plan::Outage;
 use kubepkg_repo::{Accepted, Catalog, Loader};
 use serde::Deserialize;
 use serde_json::Value;
 
 use crate::inventory::{Inventory, repository_of};
+use crate::repositories::unshadowed;
 
 #[derive(Clone, Default)]
 pub(super) struct MemberState {
@@ -119,16 +121,14 @@ impl<'a> Indexes<'a> {
     }
 
     async fn catalog(&mut self, state: &MemberState, warnings: &mut Vec<String>) -> Catalog {
-        let mut accepted = Vec::new();
+        let (mut accepted, mut outages) = (Vec::new(), Vec::new());
         for (key, spec) in state.specs(ObjectKind::Repository) {
+            let parsed = RepositorySpec::deserialize(spec).unwrap_or_default();
+            let priority = parsed.priority;
             let loaded = match self.loaded.entry(format!("{key} {spec}")) {
                 Entry::Occupied(known) => known.into_mut(),
                 Entry::Vacant(slot) => {
-                    let repository = Repository::new(
-                        self.group,
-                        &key.name,
-                        RepositorySpec::deserialize(spec).unwrap_or_default(),
-                    );
+                    let repository = Repository::new(self.group, &key.name, parsed);
                     slot.insert(
                         self.loader
                             .fetch(&repository, Timestamp::now())
@@ -139,10 +139,18 @@ impl<'a> Indexes<'a> {
             };
             match loaded {
                 Ok(index) => accepted.push(index.clone()),
-                Err(reason) => warnings.push(format!("{key} could not be loaded: {reason}")),
+                Err(reason) => {
+                    warnings.push(format!(
+                        "{key} could not be loaded, so lower repositories are not used: {reason}"
+                    ));
+                    outages.push(Outage::new(&key.name, priority, true));
+                }
             }
         }
-        Catalog::new(accepted, self.loader.admission().clone())
+        unshadowed(
+            Catalog::new(accepted, self.loader.admission().clone()),
+            &outages,
+        )
     }
 }
 

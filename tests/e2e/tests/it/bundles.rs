@@ -56,6 +56,24 @@ if $scan --fail-on HIGH; then exit 1; fi
 echo scanned
 "#;
 
+/// Delegates the package `own` to a team, whose signature its version then needs.
+const DELEGATE: &str = r#"
+mkdir team && cp own/own.yaml team/ && cd team
+for key in root index team; do kubepkg repo keygen $key; done
+kubepkg trust root new --root-key root.pub --root-threshold 1 --index-key index.pub --index-threshold 1 \
+  --delegate 'team=ow*' --delegate-key team=team.pub -o site/root.yaml
+kubepkg trust sign site/root.yaml --key root.key
+mkdir sources && mv own.yaml sources/
+offered() {
+  kubepkg repo index sources -o site/index.yaml --sign-key index.key --expires 1h
+  kubepkg lock own --repo site/index.yaml --root-key root.pub
+}
+if offered; then exit 1; fi
+kubepkg trust sign sources/own.yaml --key team.key
+offered
+echo delegated
+"#;
+
 /// Makes writes beyond a size in KiB fail, as on a full disk.
 const FULL_DISK: &str = "trap '' XFSZ; ulimit -f";
 const IMPORT_OWN: &str = "kubepkg bundle import own.tar --public-key release.pub --mirror $MIRROR/kubepkg --site site --plain-http";
@@ -69,6 +87,7 @@ async fn air_gap_guide_installs_with_the_upstream_registry_stopped() -> Result<(
         .with_cluster(&[
             "--plain-http",
             "--mirror-images",
+            "--image-policy=warn",
             "--mirror",
             &format!("oci://{}/kubepkg", mirror.address()),
         ])
@@ -101,6 +120,7 @@ async fn air_gap_guide_installs_with_the_upstream_registry_stopped() -> Result<(
         "1 package, 1 chart",
     )?;
     prints(SCAN, "scanned")?;
+    prints(DELEGATE, "delegated")?;
     drop(upstream);
 
     prints(
@@ -130,6 +150,10 @@ async fn air_gap_guide_installs_with_the_upstream_registry_stopped() -> Result<(
     prints(
         &format!("{import}; kubepkg install own --yes --wait"),
         "1 package tree",
+    )?;
+    prints(
+        "kubectl get events -A --field-selector reason=UnpinnedImage",
+        "the package does not pin",
     )?;
     assert_eq!(guide.shell("find . -name '.kubepkg-*'")?, "");
     Ok(())

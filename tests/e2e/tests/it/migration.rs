@@ -78,6 +78,12 @@ run import -f release.yaml -f source.yaml --repository-config none --yes --wait;
 test "$(kubectl get package managed -o jsonpath='{..valuesFrom[*].name}')" = given
 "#;
 
+const ARGO: &str = r#"
+helm install synced shop/app -n a --set login=mine
+kubectl -n a annotate configmap/synced secret/synced 'argocd.argoproj.io/tracking-id=team_shop:/ConfigMap:a/synced'
+run import synced --dry-run; has 'argocd app delete shop --cascade=false'
+"#;
+
 const ADOPT: &str = r#"
 kubepkg init recipes/agent --chart shop/app --no-images
 kubepkg build recipes/agent --registry "oci://$REGISTRY/packages" --plain-http
@@ -132,6 +138,6 @@ async fn the_guide_runs_and_releases_are_taken_over_with_care() {
         assert!(output.contains(part), "{part} is not in {output}");
     }
     guide
-        .shell(&[SETUP, IMPORT, FLUX, ADOPT].concat())
+        .shell(&[SETUP, IMPORT, FLUX, ARGO, ADOPT].concat())
         .unwrap_or_else(|error| panic!("{error}"));
 }

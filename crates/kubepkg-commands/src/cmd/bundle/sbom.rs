@@ -53,17 +53,7 @@ pub(super) async fn run(
             .repositories
             .catalog(&arguments.network, extensions, context)
             .await?;
-        kubepkg_client::resolve(&catalog, &arguments.packages, arguments.variant.as_deref())?
-            .into_iter()
-            .map(|package| {
-                Member::new(
-                    &package.name,
-                    &package.repository.unwrap_or_default(),
-                    package.source,
-                )
-                .with_variant(&package.variant)
-            })
-            .collect()
+        resolved(&catalog, &arguments.packages, arguments.variant.as_deref())?
     };
     let name = arguments
         .cluster
@@ -77,6 +67,20 @@ pub(super) async fn run(
         .out
         .message(&format!("wrote {}", arguments.output.display()));
     Ok(())
+}
+
+/// The requested packages with their requirements.
+pub(super) fn resolved(
+    catalog: &kubepkg_repo::Catalog,
+    requests: &[Request],
+    variant: Option<&str>,
+) -> Result<Vec<Member>, CliError> {
+    let packages = kubepkg_client::resolve(catalog, requests, variant)?.into_iter();
+    let members = packages.map(|package| {
+        let repository = package.repository.unwrap_or_default();
+        Member::new(&package.name, &repository, package.source).with_variant(&package.variant)
+    });
+    Ok(members.collect())
 }
 
 pub(super) async fn installed(context: &mut Context) -> Result<Vec<Member>, CliError> {

@@ -11,7 +11,7 @@ use kubepkg_repo::bundle::{Member, Mirror};
 use serde::{Deserialize, Serialize};
 
 use super::report::failed;
-use super::sbom::installed;
+use super::sbom::{installed, resolved};
 use crate::context::Context;
 use crate::error::CliError;
 use crate::extensions::Extensions;
@@ -119,11 +119,7 @@ pub(super) async fn run(
             .repositories
             .catalog(&arguments.network, extensions, context)
             .await?;
-        let resolved = kubepkg_client::resolve(&catalog, &arguments.packages, None)?;
-        resolved
-            .into_iter()
-            .map(|package| Member::new(&package.name, "", package.source))
-            .collect()
+        resolved(&catalog, &arguments.packages, None)?
     };
     let mut scanned = BTreeMap::new();
     for image in members.iter().flat_map(Member::pinned_images) {

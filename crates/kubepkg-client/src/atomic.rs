@@ -108,6 +108,7 @@ impl Installer {
         change.newest = view
             .history(name)
             .next_back()
+            .or_else(|| view.orphaned(name))
             .map_or(0, |newest| newest.number);
         change.revision = view.running(name).map_or(0, |running| running.number);
         change.is_unsafe = change.revision > 0

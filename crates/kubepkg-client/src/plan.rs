@@ -195,7 +195,8 @@ impl<'a> Planner<'a> {
         Ok(proposal)
     }
 
-    /// Upgrades every outdated package that is not suspended, rolled back or locked. Requirers have priority over what they require.
+    /// Upgrades every outdated package that is not suspended, rolled back, locked, or pinned to a version that it has yet to reach.
+    /// Requirers have priority over what they require.
     ///
     /// # Errors
     /// [`PlanError`].
@@ -203,7 +204,20 @@ impl<'a> Planner<'a> {
         let view = self.view.inventory();
         self.check_repositories()?;
         let (mut outdated, supply) = (self.outdated(), self.offered(&view));
-        outdated.retain(|one| !view.is_suspended(&one.package) && !supply.is_fixed(&one.package));
+        let awaits_pin = |one: &Outdated| {
+            let package = view.packages.get(&one.package);
+            package
+                .filter(|package| kubepkg_plan::dependency_reason(package).is_none())
+                .is_some_and(|package| {
+                    kubepkg_api::Version::parse_published(&package.spec.version).is_ok()
+                        && view
+                            .installed_version(&one.package)
+                            .is_some_and(|runs| package.spec.accepts(&runs) != Ok(true))
+                })
+        };
+        outdated.retain(|one| {
+            !(view.is_suspended(&one.package) || supply.is_fixed(&one.package) || awaits_pin(one))
+        });
         let names = view.requirers_first(outdated.iter().map(|one| one.package.as_str()));
         self.upgrade(
             &names

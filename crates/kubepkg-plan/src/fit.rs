@@ -72,6 +72,24 @@ impl From<String> for Obstacle<'_> {
     }
 }
 
+/// Why a package is not at a candidate that fits.
+#[derive(Clone, Copy)]
+enum Cause {
+    /// Its own constraint or settings, or a requirement that no candidate meets.
+    Own,
+    /// Its requirers demand another version.
+    Demand,
+    /// A package that it requires is too new.
+    Provider,
+    /// It conflicts with another package or breaks a dependent.
+    Neighbour,
+}
+
+impl Cause {
+    /// A later cause may be a consequence of an earlier one, so it is acted on only when there is no earlier one.
+    const IN_ORDER: [Self; 4] = [Self::Own, Self::Demand, Self::Provider, Self::Neighbour];
+}
+
 pub(crate) struct Fit<'a> {
     view: &'a Snapshot,
     pub(crate) entries: BTreeMap<&'a str, Entry<'a>>,
@@ -112,21 +130,8 @@ impl<'a> Fit<'a> {
                 exclusive.extend((!spec.conflicts.is_empty()).then_some(name));
             }
         }
-        let unmanaged = view
-            .revisions
-            .iter()
-            .filter(|(name, _)| !view.packages.contains_key(*name))
-            .filter_map(|(name, all)| {
-                let newest = all.last().filter(|newest| newest.owner.is_none())?;
-                let needs = needs(
-                    &PackageSpec::default(),
-                    newest.source.as_deref()?,
-                    &newest.variant,
-                );
-                Some(needs.into_iter().map(move |need| (name.as_str(), need)))
-            });
         Self {
-            unmanaged: unmanaged.flatten().collect(),
+            unmanaged: view.orphaned_needs(),
             view,
             entries,
             moves: BTreeMap::new(),
@@ -143,8 +148,10 @@ impl<'a> Fit<'a> {
             .filter(|(_, entry)| entry.candidates.len() > 1);
         let movable: Vec<&str> = movable.map(|(name, _)| *name).collect();
         self.moves = movable.iter().map(|name| (*name, 0)).collect();
-        // Obstacles that nobody can remove go first, so that no package steps back for a move that cannot happen.
-        while self.step_back(&movable, false) || self.step_back(&movable, true) {}
+        while Cause::IN_ORDER
+            .iter()
+            .any(|cause| self.step_back(&movable, *cause))
+        {}
         while movable
             .iter()
             .filter(|name| self.step_forward(name))
@@ -153,18 +160,35 @@ impl<'a> Fit<'a> {
         {}
     }
 
-    fn step_back(&mut self, names: &[&'a str], may_displace: bool) -> bool {
+    /// Removes the obstacles with this cause by one step each, and returns whether there were any.
+    fn step_back(&mut self, names: &[&'a str], cause: Cause) -> bool {
         let mut has_changed = false;
         for name in names {
-            let back = match self.obstacle(name).map(|obstacle| obstacle.gives_way) {
-                Some(None) => name,
-                Some(Some(other)) if may_displace => other,
-                _ => continue,
-            };
-            self.place(back, self.index(back) + 1);
-            has_changed = true;
+            if let Some(back) = self.yielding(name, cause) {
+                self.place(back, self.index(back) + 1);
+                has_changed = true;
+            }
         }
         has_changed
+    }
+
+    /// The package that has to step back if `name` has an obstacle with this cause.
+    fn yielding(&self, name: &'a str, cause: Cause) -> Option<&'a str> {
+        self.moves.get(name)?;
+        let (entry, candidate) = (self.entries.get(name)?, self.at(name)?);
+        let yields = match cause {
+            Cause::Own => {
+                !(entry.is_derived || self.is_allowed(name))
+                    || misfit(entry.package, candidate.source.spec).is_some()
+                    || self
+                        .unmet(candidate)
+                        .is_some_and(|unmet| unmet.gives_way.is_none())
+            }
+            Cause::Demand => !self.is_allowed(name),
+            Cause::Provider => return self.unmet(candidate)?.gives_way,
+            Cause::Neighbour => self.obstacle(name).is_some(),
+        };
+        yields.then_some(name)
     }
 
     fn step_forward(&mut self, name: &'a str) -> bool {
@@ -250,14 +274,24 @@ impl<'a> Fit<'a> {
         need.optional || is_served || providers().any(|name| offers(name, at(name)))
     }
 
+    /// Whether a package is at a version within its constraint, or within the one that its requirers would give it.
+    fn is_allowed(&self, name: &str) -> bool {
+        self.entries
+            .get(name)
+            .zip(self.at(name))
+            .is_some_and(|(entry, candidate)| {
+                let version = candidate.source.version();
+                let derived = || self.derived_constraint(name).filter(|_| entry.is_derived);
+                entry.package.spec.accepts(version) == Ok(true)
+                    || derived()
+                        .is_some_and(|c| kubepkg_resolve::satisfies(version, &c) == Ok(true))
+            })
+    }
+
     fn obstacle(&self, name: &str) -> Option<Obstacle<'a>> {
         self.moves.get(name)?;
         let (entry, candidate) = (self.entries.get(name)?, self.at(name)?);
-        let (spec, version) = (&entry.package.spec, candidate.source.version());
-        let derived = self.derived_constraint(name).filter(|_| entry.is_derived);
-        let is_allowed = spec.accepts(version) == Ok(true)
-            || derived.is_some_and(|c| kubepkg_resolve::satisfies(version, &c) == Ok(true));
-        if !is_allowed {
+        if !self.is_allowed(name) {
             return Some(Obstacle {
                 why: None,
                 gives_way: None,

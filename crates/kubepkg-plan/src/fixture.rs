@@ -89,6 +89,7 @@ impl Snapshot {
             &mut source,
             Source::of(&unmarked),
             &terms,
+            None,
         );
         let mut provenance = Provenance {
             repository: "main".to_owned(),

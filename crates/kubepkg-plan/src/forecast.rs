@@ -26,6 +26,8 @@ pub struct Selection<'a> {
     pub available: Option<Available>,
     /// Whether it moves depends on the APIs that the cluster serves.
     pub needs_apis: bool,
+    /// If a request and not the offer chose the source: the number of the package's newest revision at that time.
+    pub requested_after: Option<u64>,
 }
 
 /// The selections of all Packages that are not being deleted, by name.
@@ -38,6 +40,8 @@ struct Start<'a> {
     newer: Vec<Source<'a>>,
     /// What keeps it from all of them.
     fixed_by: Option<String>,
+    /// See [`Selection::requested_after`].
+    requested_after: Option<u64>,
 }
 
 impl<'a> Supply<'a> {
@@ -82,6 +86,7 @@ impl<'a> Supply<'a> {
                 constraint: None,
                 available: held_back,
                 needs_apis: false,
+                requested_after: start.requested_after,
             };
             forecast.insert(name.as_str(), selection);
         }
@@ -113,8 +118,13 @@ impl<'a> Supply<'a> {
             .next_back()
             .and_then(|record| self.recorded(name, record));
         let package = self.view.packages.get(name);
+        let rank = |source: &Source<'_>| self.priority(source.repository?);
+        let is_outranked = |stored: &Source<'_>| {
+            rank(stored).is_some() && rank(stored) < newest.as_ref().ok().and_then(rank)
+        };
         let stored = self
             .stored(name)
+            .filter(|stored| !is_outranked(stored))
             .filter(|_| package.is_some_and(|package| !self.is_leftover(name, package)));
         let kept = [tried, stored].into_iter().flatten().find(|kept| {
             kept.repository.is_some()
@@ -193,10 +203,11 @@ impl<'a> Supply<'a> {
     }
 
     fn start(&self, name: &str, package: &Package) -> Start<'a> {
-        let at = |source| Start {
+        let at = |source, requested_after| Start {
             source,
             newer: Vec::new(),
             fixed_by: None,
+            requested_after,
         };
         let newest = self.view.history(name).next_back();
         let tried = newest.and_then(|record| self.recorded(name, record));
@@ -206,7 +217,8 @@ impl<'a> Supply<'a> {
             .filter(|_| !self.is_leftover(name, package));
         if self.is_hand_written(name) || (is_held && tried.is_none()) {
             let source = tried.filter(|_| is_held).or(stored);
-            return at(source.ok_or_else(|| "it has no PackageSource".to_owned()));
+            let source = source.ok_or_else(|| "it has no PackageSource".to_owned());
+            return at(source, None);
         }
         let terms = Terms::of(&package.spec);
         let tried = tried.filter(|source| is_held || source.repository.is_some());
@@ -215,12 +227,19 @@ impl<'a> Supply<'a> {
                 || (current.meets(&terms) && self.selected_for(name).is_none_or(|old| old == terms))
         };
         let Some(current) = stored.or(tried).filter(stands) else {
-            return at(self.requested(name, &terms));
+            return at(self.requested(name, &terms), newest.map(|r| r.number));
         };
-        // A source that was selected and not started yet can be taken back.
+        let requested_after = stored.and(self.requested_after(name));
+        let is_due = requested_after.is_some_and(|number| {
+            let mut since = self.view.history(name).filter(|r| r.number > number);
+            since.all(|record| self.view.source_of(name, record) != Some(current.spec))
+        });
+        // A source that was selected and not started yet can be taken back, unless a person asked for it.
         let floor = tried.filter(|tried| {
             is_held
-                || (tried.order(current).is_le() && (tried.meets(&terms) || is_dependency(package)))
+                || (!is_due
+                    && tried.order(current).is_le()
+                    && (tried.meets(&terms) || is_dependency(package)))
         });
         let floor = floor.unwrap_or(current);
         let mut newer = self.newer(name, package, floor);
@@ -236,13 +255,15 @@ impl<'a> Supply<'a> {
         }
         let fixed_by = self.fixed_by(name, package);
         if fixed_by.is_none() && self.outage(name).is_some() {
-            return at(Ok(current));
+            return at(Ok(current), requested_after);
         }
         let stays_as_it_is = fixed_by.is_some() && !is_held && !package.spec.suspend;
+        let source = if stays_as_it_is { current } else { floor };
         Start {
-            source: Ok(if stays_as_it_is { current } else { floor }),
+            source: Ok(source),
             newer,
             fixed_by,
+            requested_after: requested_after.filter(|_| source.spec == current.spec),
         }
     }
 
@@ -301,12 +322,15 @@ fn is_dependency(package: &Package) -> bool {
 
 /// Puts the result of fitting into a package's selection.
 fn conclude<'a>(fit: &mut Fit<'a>, name: &'a str, selection: &mut Selection<'a>) {
-    let (Some(entry), Some(chosen), Ok(_)) =
+    let (Some(entry), Some(chosen), Ok(start)) =
         (fit.entries.get(name), fit.at(name), &selection.source)
     else {
         return;
     };
     let (source, spec) = (chosen.source, &entry.package.spec);
+    selection
+        .requested_after
+        .take_if(|_| source.spec != start.spec);
     selection.source = Ok(source);
     selection.constraint = fit.derived_constraint(name).filter(|derived| {
         entry.is_derived

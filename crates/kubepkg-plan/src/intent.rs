@@ -16,6 +16,9 @@ use crate::rollback::{Plan, unsafe_since};
 use crate::snapshot::{Snapshot, stays};
 use crate::versions;
 
+/// The fewest seconds for which a plan may stand still.
+const LEAST_PATIENCE: u64 = 60;
+
 /// Annotations to set, or with `None` to remove.
 pub type Annotations = BTreeMap<String, Option<String>>;
 
@@ -28,6 +31,8 @@ pub struct Intent {
     pub id: String,
     /// How far it has come.
     pub stage: Stage,
+    /// When the operator last advanced it, in seconds since the Unix epoch.
+    pub since: i64,
     /// Why it is undone or has failed; empty for a requested rollback.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub message: String,
@@ -253,11 +258,13 @@ impl Intent {
     }
 
     /// What happens next. `view` has the Packages and revisions of the changes; `is_settled` says whether a package
-    /// has seen all that concerns it, and `is_stuck` whether it has needed a person for some time.
+    /// has seen all that concerns it, and `is_stuck` whether it has needed a person for some time. `now` is in seconds
+    /// since the Unix epoch.
     pub fn next_task(
         &self,
         leader: &str,
         view: &Snapshot,
+        now: i64,
         is_settled: impl Fn(&str) -> bool,
         is_stuck: impl Fn(&Package) -> bool,
     ) -> Task<'_> {
@@ -275,6 +282,8 @@ impl Intent {
                     Task::Finish
                 } else if self.frozen().next().is_some() && self.reversible().iter().all(is_done) {
                     Task::Store(self.at(Stage::Committed, String::new()))
+                } else if let Some(why) = self.standstill(view, now) {
+                    Task::Store(self.at(Stage::Undoing, why))
                 } else {
                     Task::Wait
                 }
@@ -282,6 +291,32 @@ impl Intent {
             Stage::Undoing => self.undo(leader, view),
             Stage::Undone | Stage::Failed => Task::Wait,
         }
+    }
+
+    /// Why the plan fails, if nothing has been under way for a whole upgrade timeout.
+    fn standstill(&self, view: &Snapshot, now: i64) -> Option<String> {
+        let free = &self.changes[..self.changes.len() - self.frozen().count()];
+        let mut last_activity = self.since;
+        for change in free {
+            let status = view.packages.get(&change.package)?.status.as_ref()?;
+            let ready = condition::find(&status.conditions, keys::READY)?;
+            if view.history(&change.package).any(Record::is_in_flight) {
+                return None;
+            }
+            last_activity = last_activity.max(ready.last_transition_time.0.as_second());
+        }
+        let behind = free.iter().find(|change| !change.is_done(view))?;
+        let package = view.packages.get(&behind.package)?;
+        let timeout = package.spec.upgrade_timeout().to_std().unwrap_or_default();
+        let waited = u64::try_from(now - last_activity).ok()?;
+        let available = package.status.as_ref()?.available.as_ref();
+        let why = available.map_or(ready(package)?.1, |available| &available.held_by);
+        (waited >= timeout.as_secs().max(LEAST_PATIENCE)).then(|| {
+            format!(
+                "{} does not move to {}: {why}",
+                behind.package, behind.version
+            )
+        })
     }
 
     fn undo(&self, leader: &str, view: &Snapshot) -> Task<'_> {
@@ -323,9 +358,10 @@ impl Intent {
             .changes
             .iter()
             .filter(|c| c.before.is_none() && view.is_installed(&c.package));
-        // Once an adoption has succeeded, removing its package would uninstall what ran before the plan.
+        // Removing a package that has adopted or inherited its releases would uninstall what ran before the plan.
         let has_adopted = |c: &&Change| {
-            c.after.annotations.contains_key(keys::ADOPT) && view.running(&c.package).is_some()
+            (c.after.annotations.contains_key(keys::ADOPT) || c.newest > 0)
+                && view.running(&c.package).is_some()
         };
         if let Some(Change { package, .. }) = added.clone().find(has_adopted) {
             let outcome = format!("not undone, because {package} has adopted its releases");

@@ -120,6 +120,7 @@ impl Snapshot {
             targets.extend(moved);
         }
         let unmet = self.unmet_after(&targets)?;
+        self.refuse_conflicts(&targets)?;
         let mut order = self.requirers_first(targets.keys().copied());
         order.sort_by_key(|package| *package != name);
         let steps = order.into_iter().filter_map(|package| {
@@ -255,6 +256,25 @@ impl Snapshot {
             }
         }
         Ok(unmet)
+    }
+
+    /// Refuses a rollback that the operator would stop halfway, at a member that conflicts with a package that stays.
+    fn refuse_conflicts(&self, targets: &Targets<'_>) -> Result<(), Refusal> {
+        let others = self
+            .packages
+            .keys()
+            .filter(|name| targets.len() > 1 && !targets.contains_key(name.as_str()));
+        for (other, theirs) in others.filter_map(|name| Some((name, self.installed_source(name)?)))
+        {
+            let conflict = targets.iter().find_map(|(name, (target, _))| {
+                Party::of(name, self.source_of(name, target)?)
+                    .conflict_with(&Party::of(other, theirs))
+            });
+            if let Some(conflict) = conflict {
+                return Err(Refusal::Member(format!("{conflict}; remove {other} first")));
+            }
+        }
+        Ok(())
     }
 
     fn meets<'a>(&'a self, need: &Requirement, at: &dyn Fn(&str) -> Option<&'a Record>) -> bool {

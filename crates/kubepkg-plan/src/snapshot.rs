@@ -48,6 +48,26 @@ impl Snapshot {
         })
     }
 
+    /// The newest revision that a new Package of this name would inherit, as after an orphaning delete.
+    pub fn orphaned(&self, name: &str) -> Option<&Record> {
+        let newest = self.revisions.get(name)?.last()?;
+        (newest.owner.is_none() && !self.packages.contains_key(name)).then_some(newest)
+    }
+
+    /// The requirements of what runs without a Package, each with its requirer.
+    pub fn orphaned_needs(&self) -> Vec<(&str, Requirement)> {
+        let all = self.revisions.keys().filter_map(|name| {
+            let newest = self.orphaned(name)?;
+            let needs = newest
+                .source
+                .as_deref()?
+                .variant(&newest.variant)?
+                .requirements();
+            Some(needs.into_iter().map(move |need| (name.as_str(), need)))
+        });
+        all.flatten().collect()
+    }
+
     /// The revision that a package runs: the last one that was applied.
     pub fn running(&self, name: &str) -> Option<&Record> {
         self.history(name).rfind(|r| r.is_good())

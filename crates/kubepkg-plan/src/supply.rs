@@ -15,6 +15,8 @@ use crate::versions;
 
 /// Annotation of a PackageSource: the [`Terms`] that it was selected for, as JSON.
 const SELECTED_FOR: &str = "kubepkg.dev/selected-for";
+/// Annotation of a PackageSource that a request selected: the number of the package's newest revision at that time.
+const REQUESTED_AFTER: &str = "kubepkg.dev/requested-after";
 /// Annotation of a PackageSource: the priority of its repository, which may be removed later.
 const PRIORITY: &str = "kubepkg.dev/repository-priority";
 
@@ -213,10 +215,11 @@ impl<'a> Supply<'a> {
         only.filter(|only| !only.is_empty())
     }
 
-    /// The repository that an installed package came from.
+    /// The repository that an installed or orphaned package came from.
     fn origin(&self, name: &str) -> Option<&'a str> {
-        self.view.packages.get(name)?;
-        let running = || self.view.running(name)?.provenance.as_deref();
+        let orphaned = self.view.orphaned(name);
+        (orphaned.is_some() || self.view.packages.contains_key(name)).then_some(())?;
+        let running = || self.view.running(name).or(orphaned)?.provenance.as_deref();
         let recorded = || {
             running()
                 .map(|p| p.repository.as_str())
@@ -227,7 +230,7 @@ impl<'a> Supply<'a> {
             .or_else(recorded)
     }
 
-    fn priority(&self, repository: &str) -> Option<i32> {
+    pub(crate) fn priority(&self, repository: &str) -> Option<i32> {
         Some(self.catalog?.repository(repository)?.priority())
     }
 
@@ -316,14 +319,30 @@ impl<'a> Supply<'a> {
         serde_json::from_str(annotation(self.view.sources.get(name)?, SELECTED_FOR)?).ok()
     }
 
-    /// Marks a PackageSource as selected from a repository for these terms.
-    pub fn mark(&self, object: &mut PackageSource, source: Source<'_>, terms: &Terms) {
+    /// The newest revision of a package when a request selected its PackageSource; `None` if the offer did.
+    pub(crate) fn requested_after(&self, name: &str) -> Option<u64> {
+        annotation(self.view.sources.get(name)?, REQUESTED_AFTER)?
+            .parse()
+            .ok()
+    }
+
+    /// Marks a PackageSource as selected from a repository for these terms. `requested_after` is that of the
+    /// [`Selection`](crate::Selection).
+    pub fn mark(
+        &self,
+        object: &mut PackageSource,
+        source: Source<'_>,
+        terms: &Terms,
+        requested_after: Option<u64>,
+    ) {
         let repository = source.repository.unwrap_or_default();
         let labels = object.metadata.labels.get_or_insert_default();
         labels.insert(keys::REPOSITORY_LABEL.to_owned(), repository.to_owned());
         let annotations = object.metadata.annotations.get_or_insert_default();
         annotations.insert(keys::SPEC_DIGEST.to_owned(), source.digest());
         annotations.insert(SELECTED_FOR.to_owned(), json!(terms).to_string());
+        annotations.remove(REQUESTED_AFTER);
+        annotations.extend(requested_after.map(|n| (REQUESTED_AFTER.to_owned(), n.to_string())));
         if let Some(priority) = self.priority(repository) {
             annotations.insert(PRIORITY.to_owned(), priority.to_string());
         }
@@ -370,10 +389,5 @@ impl<'a> Supply<'a> {
 }
 
 fn annotation<'a>(source: &'a PackageSource, key: &str) -> Option<&'a str> {
-    source
-        .metadata
-        .annotations
-        .as_ref()?
-        .get(key)
-        .map(String::as_str)
+    Some(source.metadata.annotations.as_ref()?.get(key)?)
 }

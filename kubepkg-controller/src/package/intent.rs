@@ -63,12 +63,12 @@ pub(super) async fn advance(ctx: &Context, leader: &str) -> Result<Option<Durati
                 Err(error) if error.is_refusal() => intent.at(Stage::Undoing, chain(&error)),
                 Err(error) => return Err(error),
             };
-            store(ctx, leader, &intent, Some(&next)).await?;
+            store(ctx, leader, &intent, Some(next)).await?;
         }
         Task::Edit(name, settings) => {
             drop(edit(ctx, name, |package| settings.write_to(package)).await?);
         }
-        Task::Store(next) => store(ctx, leader, &intent, Some(&next)).await?,
+        Task::Store(next) => store(ctx, leader, &intent, Some(next)).await?,
         Task::Finish => store(ctx, leader, &intent, None).await?,
         Task::Remove(names) => {
             for name in names {
@@ -108,7 +108,10 @@ fn next_task<'a>(ctx: &Context, leader: &str, intent: &'a Intent, view: &Snapsho
         ctx.relations
             .with(|graph| graph.node(name).is_some_and(Node::is_ready))
     };
-    intent.next_task(leader, view, is_settled, |package| is_stuck(ctx, package))
+    let now = ctx.now().as_second();
+    intent.next_task(leader, view, now, is_settled, |package| {
+        is_stuck(ctx, package)
+    })
 }
 
 /// Whether a package has been unable to start its revision for too long.
@@ -209,8 +212,12 @@ async fn store(
     ctx: &Context,
     leader: &str,
     old: &Intent,
-    new: Option<&Intent>,
+    mut new: Option<Intent>,
 ) -> Result<(), Error> {
+    if let Some(new) = &mut new {
+        new.since = ctx.now().as_second();
+    }
+    let new = new.as_ref();
     let stored = edit(ctx, leader, |package| {
         if Intent::of(package).as_ref() == Some(old) {
             package.annotations_mut().remove(keys::PLAN);

@@ -46,12 +46,13 @@ pub(super) fn decide(
     };
     let mut terms = Terms::of(&package.spec);
     terms.version = forecast.constraint.clone().unwrap_or(terms.version);
+    let mark = |object: &mut _| supply.mark(object, source, &terms, forecast.requested_after);
     Decision {
-        selection: Selection::Selected(source.digest(), forecast.available),
-        constraint: forecast.constraint,
         source: source
             .repository
-            .and_then(|_| source_for(supply, package, source, &terms, group)),
+            .and_then(|_| source_for(supply, package, source, mark, group)),
+        selection: Selection::Selected(source.digest(), forecast.available),
+        constraint: forecast.constraint,
     }
 }
 
@@ -60,7 +61,7 @@ fn source_for(
     supply: &Supply<'_>,
     package: &Package,
     source: Source<'_>,
-    terms: &Terms,
+    mark: impl FnOnce(&mut PackageSource),
     group: &ApiGroup,
 ) -> Option<PackageSource> {
     let name = package.name_any();
@@ -71,7 +72,7 @@ fn source_for(
         .map(|existing| &existing.metadata);
     let mut object = PackageSource::new(group, &name, PackageSourceSpec::default());
     object.metadata = existing.cloned().unwrap_or(object.metadata);
-    supply.mark(&mut object, source, terms);
+    mark(&mut object);
     if let Some(owner) = package.owner_ref(group) {
         let owners = object.owner_references_mut();
         if !owners.iter().any(|other| other.uid == owner.uid) {

@@ -178,10 +178,11 @@ impl<'a> Search<'_, 'a> {
     fn problem(&self, requests: &[Target]) -> Result<Problem, PlanError> {
         let view = self.supply.view;
         let mut problem = Problem::default();
-        let mut seen = BTreeMap::new();
+        let (mut seen, orphaned) = (BTreeMap::new(), view.orphaned_needs());
         for Target {
             name,
             allowed: constraint,
+            constraint: stated,
             variant,
             ..
         } in requests
@@ -199,9 +200,25 @@ impl<'a> Search<'_, 'a> {
             }
             PlanError::check_constraint(constraint, || name.to_owned())?;
             let own = view.packages.get(name).map(|own| self.variant(name, own));
+            // The operator keeps a package within what an orphan requires, unless it gets another constraint.
+            let runs = view
+                .installed_version(name)
+                .filter(|_| stated.as_deref().is_none_or(str::is_empty));
+            let held = orphaned.iter().map(|(_, need)| need).filter(|need| {
+                need.package == name
+                    && runs
+                        .as_ref()
+                        .is_some_and(|runs| need.accepts(runs) == Ok(true))
+            });
+            let held: Vec<_> = held.map(|need| need.version.as_str()).collect();
+            let narrowed =
+                kubepkg_plan::versions::all_of(held.iter().copied().chain([constraint.as_str()]));
             problem = problem.request(on_package(
                 name,
-                constraint,
+                narrowed
+                    .as_ref()
+                    .filter(|_| !held.is_empty())
+                    .unwrap_or(constraint),
                 variant.as_deref().or(own).unwrap_or_default(),
             ));
         }

@@ -117,6 +117,15 @@ impl<'a> Supply<'a> {
             }
         }
         sources.extend(self.reserves.borrow().get(name).into_iter().flatten());
+        // The solver learns a pin from the installed version, which this Package does not have yet.
+        let waiting = self.view.packages.get(name).filter(|package| {
+            heading.is_none()
+                && !self.is_named(name)
+                && kubepkg_plan::dependency_reason(package).is_none()
+        });
+        if let Some(package) = waiting {
+            sources.retain(|source| package.spec.accepts(source.version()) == Ok(true));
+        }
         sources
     }
 
@@ -125,8 +134,10 @@ impl<'a> Supply<'a> {
         let is_free =
             !self.locked.contains_key(name) && !self.is_fixed(name) && !self.is_being_removed(name);
         let is_new = |new: &Source<'_>| {
+            let reserves = self.reserves.borrow().get(name).cloned();
             self.sources(name)
                 .iter()
+                .chain(reserves.iter().flatten())
                 .all(|known| !known.has_version(new.version()))
         };
         let Some(new) = self

@@ -126,6 +126,11 @@ fn annotations(
         annotations.insert(keys::DEPENDENCY, dependency);
     }
     let Some(package) = package else {
+        // A new Package inherits the hold or the failure of an orphaned one.
+        let inherited = supply.view.orphaned(&choice.name);
+        let ended = inherited.filter(|r| r.hold.is_some() || r.is_recovery() || !r.is_good());
+        annotations
+            .extend(ended.map(|r| (keys::RETRY, Some(format!("after-revision-{}", r.number)))));
         return annotations;
     };
     // The same request again changes nothing, so it has to say that it ends a rollback or retries a failure.

@@ -5,7 +5,7 @@ use kubepkg_repo::Catalog;
 use proptest::prelude::*;
 
 use crate::fixture::{catalog, spec};
-use crate::{Outage, Snapshot, Supply};
+use crate::{Outage, Snapshot, Supply, Terms};
 
 /// `name version`, followed by the version that is held back and by a new constraint.
 fn forecast(view: &Snapshot, catalog: &Catalog, outages: &[Outage]) -> Vec<String> {
@@ -122,6 +122,28 @@ fn a_member_moves_with_its_meta_package_unless_it_is_pinned() {
 }
 
 #[test]
+fn a_newer_release_of_one_member_does_not_stop_a_joint_move() {
+    let mut view = Snapshot::running_all(&[
+        ("db 1.0.0", "1.0.0"),
+        ("app 1.0.0", "1.0.0"),
+        ("distro 1.0.0 meta app@1.0.0 db@1.0.0", "~1.0"),
+    ]);
+    for member in ["app", "db"] {
+        view.annotate(member, keys::DEPENDENCY, "required by distro");
+    }
+    let releases = [
+        "app 1.0.1",
+        "db 1.0.1",
+        "db 2.0.0",
+        "distro 1.0.1 meta app@1.0.1 db@1.0.1",
+    ];
+    assert_eq!(
+        offered(&view, &releases),
+        ["app 1.0.1 as 1.0.1", "db 1.0.1 as 1.0.1", "distro 1.0.1"]
+    );
+}
+
+#[test]
 fn a_rollback_a_digest_and_suspension_hold_a_package() {
     type Change = fn(&mut Snapshot);
     let changes: [(Change, &str); 3] = [
@@ -167,6 +189,29 @@ fn the_running_version_of_a_dependent_counts_while_its_next_one_fails() {
         "app 1.0.0",
         "a withdrawn failure is given up"
     );
+}
+
+#[test]
+fn a_requested_source_is_not_taken_back_before_it_has_started() {
+    let mut view = Snapshot::running_all(&[("app 1.0.0", "~1.0")]);
+    "^1".clone_into(&mut view.packages.get_mut("app").unwrap().spec.version);
+    let catalog = catalog(&[("main", 10, &["app 1.0.0", "app 1.1.0 missing@"])]);
+    let supply = Supply::new(&view, Some(&catalog), &[]);
+    let selection = supply.forecast().remove("app").unwrap();
+    let (source, terms) = (
+        selection.source.unwrap(),
+        Terms::of(&view.packages["app"].spec),
+    );
+    for (requested_after, expected) in [
+        (selection.requested_after, "app 1.1.0"),
+        (None, "app 1.0.0 (1.1.0"),
+    ] {
+        let mut selected = view.clone();
+        let stored = selected.sources.get_mut("app").unwrap();
+        stored.spec = source.spec.clone();
+        supply.mark(stored, source, &terms, requested_after);
+        assert!(forecast(&selected, &catalog, &[])[0].starts_with(expected));
+    }
 }
 
 proptest! {

@@ -40,7 +40,10 @@ fn fail(view: &mut Snapshot, text: &str) {
 fn run(view: &mut Snapshot, mut intent: Intent) -> (Vec<String>, Intent) {
     let mut log = Vec::new();
     loop {
-        match intent.clone().next_task("app", view, |_| true, |_| false) {
+        match intent
+            .clone()
+            .next_task("app", view, 0, |_| true, |_| false)
+        {
             Task::Store(next) => intent = next,
             Task::Edit(name, settings) => {
                 log.push(format!(
@@ -126,4 +129,28 @@ fn a_plan_ends_when_all_are_ready_or_one_is_rolled_back() {
     view.apply("app 2.0.0", "2.0.0", "Applied");
     view.apply("extra 1.0.0", "", "Applied");
     assert_eq!(run(&mut view, intent).0, ["Finish"]);
+}
+
+#[test]
+fn a_plan_whose_packages_are_ready_and_do_not_move_is_undone_after_the_upgrade_timeout() {
+    let (view, mut intent) = started([false, true]);
+    intent.since = 2_000_000_000;
+    let after =
+        |seconds| intent.next_task("app", &view, intent.since + seconds, |_| true, |_| false);
+    assert_eq!(after(599), Task::Wait);
+    let undoing = intent.at(Stage::Undoing, "db does not move to 2.0.0: ".to_owned());
+    assert_eq!(after(600), Task::Store(undoing));
+}
+
+#[test]
+fn an_adoption_that_has_succeeded_is_not_removed() {
+    let (mut view, mut intent) = started([false, false]);
+    let adopts = &mut intent.changes[2].after.annotations;
+    adopts.insert(keys::ADOPT.to_owned(), Some("true".to_owned()));
+    view.apply("extra 1.0.0", "", "Applied");
+    fail(&mut view, "app 2.0.0");
+    let (_, ended) = run(&mut view, intent);
+    assert!(view.is_installed("extra"));
+    assert_eq!(ended.stage, Stage::Failed);
+    assert!(ended.message.ends_with("extra has adopted its releases"));
 }

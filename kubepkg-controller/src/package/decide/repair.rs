@@ -121,9 +121,13 @@ fn rebuild(s: &State, revision: &Stored) -> Flow {
 
 fn record(s: &State, revision: &Stored, component: &RecordedComponent) -> Option<Record> {
     let records = s.answers.records.get(&component.placement)?.as_ref().ok()?;
-    records
+    // Revision numbers start again when a history is lost. Records from before that belong to other revisions.
+    let mut histories =
+        records.chunk_by(|older, newer| older.package_revision <= newer.package_revision);
+    histories
+        .next_back()?
         .iter()
-        .find(|record| record.package_revision == revision.number)
+        .rfind(|record| record.package_revision == revision.number)
         .copied()
 }
 

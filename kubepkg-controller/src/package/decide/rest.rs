@@ -27,6 +27,7 @@ use crate::package::stored::{Stored, list_note, note};
 const UNSETTLED: Duration = Duration::from_secs(15);
 /// How often deletions that wait for a related package are looked at.
 const DEFERRED: Duration = Duration::from_secs(3);
+const LONGEST_DEFERRED: Duration = Duration::from_mins(2);
 
 pub(super) fn report(s: &State, graph: &Graph, wanted: Wanted<'_>) -> Flow<Verdict> {
     let applied = s
@@ -215,7 +216,10 @@ pub(super) fn conclude(s: &State, graph: &Graph, mut verdict: Verdict) -> Flow<V
 fn leftovers(s: &State, graph: &Graph, running: &Stored, verdict: &mut Verdict) -> Flow {
     let is_deferring = running.note(note::DEFERRED).is_some();
     if is_deferring {
-        verdict.within(DEFERRED);
+        // A related package may stay blocked for good.
+        let since = running.finished_at.unwrap_or(s.now);
+        let waited = s.now.duration_since(since).unsigned_abs();
+        verdict.within((waited / 4).clamp(DEFERRED, LONGEST_DEFERRED));
     }
     let is_quiet = || {
         !s.package.spec.suspend

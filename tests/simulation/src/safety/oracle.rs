@@ -310,6 +310,12 @@ impl Oracle {
         self.packages.values().filter_map(Tracked::running)
     }
 
+    /// What still runs without a Package.
+    fn orphans(&self) -> impl Iterator<Item = Known> {
+        let orphaned = self.packages.values().filter(|package| !package.exists());
+        orphaned.filter_map(|package| Some(package.revisions.values().next_back()?.release))
+    }
+
     /// A requirement of `release` that nothing running satisfies.
     fn unmet(&self, release: Known) -> Option<&'static str> {
         let is_met = |name| (self.packages[name].running()).is_some_and(|r| accepts(release, r));

@@ -2,10 +2,12 @@
 
 use kubepkg_simulation::safety::{Played, Sabotage, atomic_upgrade, check_atomic, history, shrink};
 
-const SEEDS: u64 = 50;
+const SEEDS: u64 = 16;
 
-/// Seeds that break a rule in a way that `docs/limits.md` lists. In 24, an atomic plan never starts.
-const KNOWN_FAULTS: [u64; 1] = [24];
+/// Seeds that once broke a rule: an atomic plan that never started (24, 526), a pin that a plan moved (103, 1788), a
+/// history rebuilt from outdated records (139), a reinstalled orphan (426, 521, 1634), a platform that went back halfway
+/// (993), and endless polling (1354).
+const FOUND: [u64; 10] = [24, 103, 139, 426, 521, 526, 993, 1354, 1634, 1788];
 
 /// The operator is killed at every this many requests of the atomic upgrade.
 const STRIDE: usize = 197;
@@ -20,7 +22,7 @@ fn report(played: &Played, seed: u64) -> String {
 #[test]
 fn histories_break_no_safety_rule() {
     let (mut findings, mut lines) = (String::new(), Vec::new());
-    for seed in (0..SEEDS).filter(|seed| !KNOWN_FAULTS.contains(seed)) {
+    for seed in (0..SEEDS).chain(FOUND) {
         let played = history(seed, None);
         findings += &report(&played, seed);
         lines.extend(played.transcript);

@@ -131,10 +131,13 @@ impl Oracle {
         let number = spec["revision"].as_u64().unwrap_or_default();
         if is_deleted {
             if !matches!(self.step, Some(Step::Restore { history: true, .. })) {
-                let has_worked = package
-                    .revisions
-                    .get(&number)
-                    .is_some_and(|r| r.phase == Phase::Succeeded);
+                // A restored revision only repeats another one.
+                let has_worked = package.revisions.get(&number).is_some_and(|r| {
+                    let same = package
+                        .in_phase(Phase::Succeeded)
+                        .filter(|other| other.release == r.release);
+                    r.phase == Phase::Succeeded && !(r.is_restored && same.count() > 1)
+                });
                 let may_go = !package.stays()
                     || package.wish.is_inherited
                     || package.in_phase(Phase::Succeeded).count() >= HISTORY_LIMIT;
@@ -183,9 +186,10 @@ impl Oracle {
         let rollback = package.wish.rollback.filter(|hold| hold.release == release);
         if let Some(hold) = rollback.filter(|_| restores.is_some()) {
             let wish = &mut self.tracked(release.package).wish;
-            // A package that was rolled back by itself stays so when its platform moves.
+            // A package that was rolled back by itself stays so, unless its platform takes it elsewhere.
             let by = wish
                 .hold
+                .filter(|old| old.release == release)
                 .and_then(|old| old.by)
                 .filter(|by| *by == release.package);
             wish.hold = Some(Hold {
@@ -222,7 +226,9 @@ impl Oracle {
         );
         let is_requested = wish.planned.contains(&to)
             || (wish.may_move && satisfies(to.version, package.constraint()));
-        let crossed = package.unsafe_since(to).filter(|crossed| *crossed > to);
+        let crossed = package
+            .unsafe_since(from.unwrap_or(to))
+            .filter(|crossed| *crossed > to);
         ensure!(
             8,
             is_requested || is_held_there || crossed.is_none(),

@@ -20,7 +20,7 @@ impl Oracle {
                 for release in planned.iter().filter(|_| atomic) {
                     let package = self.tracked(release.package);
                     package.wish.may_undo = true;
-                    if !package.exists() {
+                    if !package.exists() && package.applied.is_null() {
                         package.wish.removal = Some(Removal::KeepVolumes);
                     }
                 }
@@ -214,7 +214,7 @@ impl Oracle {
             || package.condition("Ready")["reason"] == "UpgradeRolledBack";
         let is_certain = has_left
             || package.is_following()
-            || package.wish.hold.is_some_and(|hold| hold.by.is_some());
+            || (package.is_ready() && package.wish.hold.is_some_and(|hold| hold.by.is_some()));
         let expected = package
             .in_phase(Phase::Succeeded)
             .nth(usize::from(!has_left));

@@ -1,6 +1,6 @@
 //! The rules for a cluster in which nothing happens any more: the status is true, and what was due is done.
 
-use super::{Checked, Hold, Oracle, Phase, Rested, Tracked, Violation, shown, text};
+use super::{Checked, Hold, Oracle, Phase, Rested, Tracked, Violation, accepts, shown, text};
 use crate::safety::catalog::{Known, Release, releases, satisfies};
 use crate::safety::step::{Command, Name, Step};
 
@@ -107,7 +107,12 @@ impl Oracle {
         };
         let is_calm = self.failed.is_empty()
             && self.batch.iter().all(|(step, _)| is_harmless(step))
-            && self.existing().all(|(_, other)| !other.rested.may_move);
+            && self.existing().all(|(_, other)| !other.rested.may_move)
+            && package.running().is_some_and(|running| {
+                running
+                    .requires()
+                    .all(|(name, _)| self.packages[name].rested.is_ready)
+            });
         ensure!(
             4,
             !is_calm || !package.rested.is_ready || package.is_ready(),
@@ -143,6 +148,7 @@ impl Oracle {
             for to in newer {
                 let fits = self.unmet(to).is_none()
                     && self.rival(to).is_none()
+                    && self.orphans().all(|orphan| accepts(orphan, to))
                     && self.broken_by(from, to).next().is_none()
                     && to
                         .requires()
@@ -173,7 +179,9 @@ impl Oracle {
         let mut moves = planned.to_vec();
         moves.retain(|to| self.packages[to.package].rested.running != Some(to));
         let has_failed = moves.iter().any(|to| self.failed.contains(to));
-        let is_undone = atomic && has_failed && !moves.iter().any(|to| to.is("unsafe"));
+        let is_inherited = |to: &Known| self.packages[to.package].wish.is_inherited;
+        let is_undone =
+            atomic && has_failed && !moves.iter().any(|to| to.is("unsafe") || is_inherited(to));
         for to in moves {
             let package = &self.packages[to.package];
             let (running, before) = (package.running(), &package.rested);

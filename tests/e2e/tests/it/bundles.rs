@@ -57,7 +57,7 @@ echo scanned
 "#;
 
 /// Delegates the package `own` to a team, whose signature its version then needs.
-const DELEGATE: &str = r#"
+const DELEGATE: &str = r"
 mkdir team && cp own/own.yaml team/ && cd team
 for key in root index team; do kubepkg repo keygen $key; done
 kubepkg trust root new --root-key root.pub --root-threshold 1 --index-key index.pub --index-threshold 1 \
@@ -72,7 +72,7 @@ if offered; then exit 1; fi
 kubepkg trust sign sources/own.yaml --key team.key
 offered
 echo delegated
-"#;
+";
 
 /// Makes writes beyond a size in KiB fail, as on a full disk.
 const FULL_DISK: &str = "trap '' XFSZ; ulimit -f";
@@ -121,6 +121,12 @@ async fn air_gap_guide_installs_with_the_upstream_registry_stopped() -> Result<(
     )?;
     prints(SCAN, "scanned")?;
     prints(DELEGATE, "delegated")?;
+    prints(
+        "kubepkg sandbox -- sh -ec 'kubepkg repo add main oci://$REGISTRY/packages --public-key release.pub --plain-http
+        kubepkg install web --yes --wait --plain-http
+        kubepkg bundle create --cluster -o cluster.tar --plain-http'",
+        "wrote cluster.tar: 1 package, 1 chart",
+    )?;
     drop(upstream);
 
     prints(

@@ -78,11 +78,11 @@ run import -f release.yaml -f source.yaml --repository-config none --yes --wait;
 test "$(kubectl get package managed -o jsonpath='{..valuesFrom[*].name}')" = given
 "#;
 
-const ARGO: &str = r#"
+const ARGO: &str = r"
 helm install synced shop/app -n a --set login=mine
 kubectl -n a annotate configmap/synced secret/synced 'argocd.argoproj.io/tracking-id=team_shop:/ConfigMap:a/synced'
 run import synced --dry-run; has 'argocd app delete shop --cascade=false'
-"#;
+";
 
 const ADOPT: &str = r#"
 kubepkg init recipes/agent --chart shop/app --no-images

@@ -14,6 +14,6 @@ pub mod settings;
 
 pub use kinds::{Cluster, Package, PackageRevision, PackageSet, PackageSource, Repository};
 pub use package::{ComponentOverride, PackageSpec, PackageStatus};
-pub use package_set::{PackageSetSpec, PackageSetStatus, SetPackage, SetRepository};
+pub use package_set::{PackageSetSpec, PackageSetStatus, Rollout, SetPackage, SetRepository};
 pub use repository::{RepositorySpec, RepositoryStatus};
 pub use rules::{Desired, set_change};

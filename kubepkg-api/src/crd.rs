@@ -246,6 +246,17 @@ where
             "status": structural::<K::Status>(),
         },
     });
+    // kstatus takes an object without a status for Current.
+    if [
+        Package::KIND,
+        Repository::KIND,
+        PackageSet::KIND,
+        Cluster::KIND,
+    ]
+    .contains(&K::KIND)
+    {
+        root["properties"]["status"]["default"] = json!({ "observedGeneration": -1 });
+    }
     if let Some(root) = root.as_object_mut() {
         if spec_required {
             root.insert("required".into(), json!(["spec"]));

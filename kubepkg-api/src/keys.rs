@@ -14,6 +14,8 @@ pub const ROLLBACK_REQUESTED: &str = "kubepkg.dev/rollback-requested";
 pub const RETRY: &str = "kubepkg.dev/retry";
 /// On a Package: `"true"` lets the next revision take over existing objects; removed once a revision applied.
 pub const ADOPT: &str = "kubepkg.dev/adopt";
+/// On a Package whose manifest has [`ADOPT`]: `"true"` once that has served, instead of its removal.
+pub const ADOPTED: &str = "kubepkg.dev/adopted";
 /// On a Package: why the CLI installed it (`required by virtualization 1.0.0`).
 pub const DEPENDENCY: &str = "kubepkg.dev/dependency";
 /// On a PackageRevision: digest of the desired state it was made from.

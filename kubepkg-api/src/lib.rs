@@ -59,7 +59,7 @@ pub use package::{
     CrdPolicy, DEFAULT_REVISION_HISTORY_LIMIT, DEFAULT_UPGRADE_TIMEOUT, DependencyStatus,
     HistoryEntry, NAME_LENGTH_RULE, Retry, STATUS_HISTORY_LIMIT, Upgrade,
 };
-pub use package_set::{Rollout, SetCluster};
+pub use package_set::SetCluster;
 pub use profile::{ImagePolicy, ImageSettings, OperatorProfile};
 pub use reason::{
     ClusterReason, DriftReason, ExpiryReason, PackageReason, PackageSetReason, PackageSourceReason,
@@ -85,5 +85,5 @@ pub use validate::InvalidSpec;
 pub use compat::{
     Cluster, ComponentOverride, Desired, Package, PackageRevision, PackageSet, PackageSetSpec,
     PackageSetStatus, PackageSource, PackageSpec, PackageStatus, Repository, RepositorySpec,
-    RepositoryStatus, SetPackage, SetRepository, extended, hub, set_change, settings,
+    RepositoryStatus, Rollout, SetPackage, SetRepository, extended, hub, set_change, settings,
 };

@@ -187,6 +187,9 @@ pub struct PackageStatus {
     /// The version that is applied.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub version: String,
+    /// The digest of the source that is applied, if that came from a repository.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub digest: String,
     /// The variant that is applied.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub variant: String,

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, LabelSelector};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, LabelSelector, Time};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::duration::GoDuration;
 use crate::package::PackageSpec;
 use crate::pattern::SUBDOMAIN;
 use crate::repository::RepositorySpec;
@@ -67,6 +68,7 @@ pub struct SetPackage {
 /// How a change is rolled out across the clusters.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
+#[non_exhaustive]
 pub struct Rollout {
     /// Maximum number of clusters that are updated at once; 0 means no limit.
     #[serde(skip_serializing_if = "is_zero")]
@@ -79,6 +81,9 @@ pub struct Rollout {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("default" = true))]
     pub pause_on_failure: Option<bool>,
+    /// How long the canaries must have been healthy with a change before other clusters take it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub soak: Option<GoDuration>,
 }
 
 impl Rollout {
@@ -96,7 +101,7 @@ pub struct PackageSetStatus {
     /// Generation of the set most recently observed by the hub.
     #[serde(skip_serializing_if = "is_zero_64")]
     pub observed_generation: i64,
-    /// Ready and RolloutPaused.
+    /// Ready and RolloutPaused, with Stalled while the rollout is paused.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Vec<Condition>,
@@ -119,6 +124,27 @@ pub struct PackageSetStatus {
     /// Clusters admitted to the current change that are not ready with it yet.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub in_progress: Vec<String>,
+    /// Clusters in `pendingCleanup` whose cleanup has started.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub removing: Vec<String>,
+    /// Counts the changes. Members record it, so that a hub which was restored from an older backup notices.
+    #[serde(skip_serializing_if = "is_zero_64")]
+    pub sequence: i64,
+    /// The last value of the annotation `kubepkg.dev/take-over` that the hub has acted on.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub take_over: String,
+    /// The sequence that this take-over started. Objects with a lower one may be overwritten, whoever wrote them.
+    #[serde(skip_serializing_if = "is_zero_64")]
+    pub taken_over_at: i64,
+    /// The digest of each package's source that the canaries are healthy with.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub soaking: BTreeMap<String, String>,
+    /// Since when they are. Only kept with `spec.rollout.soak`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub soaking_since: Option<Time>,
+    /// The digest of each package's source that the canaries have passed. The other clusters are pinned to it.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub approved: BTreeMap<String, String>,
 }
 
 /// Progress of one cluster.

@@ -169,6 +169,10 @@ reasons! {
         Reachable => true,
         /// The member does not answer, or does not run kubepkg.
         Unreachable => false,
+        /// The credentials reach another cluster than before.
+        WrongCluster => false,
+        /// The member is registered under another name too.
+        Duplicate => false,
     }
 }
 
@@ -197,6 +201,12 @@ reasons! {
         ClusterFailed => true,
         /// The change goes on.
         Rolling => false,
+        /// A person paused it.
+        Requested => true,
+        /// The canary selector matches none of the selected clusters.
+        NoCanary => true,
+        /// A member has a change that this hub did not make.
+        ForeignChange => true,
     }
 }
 

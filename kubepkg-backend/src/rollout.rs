@@ -49,6 +49,8 @@ pub struct Rollout {
     pub patches: Vec<kubepkg_api::v1::ObjectPatch>,
     /// What to do with the images of the component being applied.
     pub images: crate::ImageRules,
+    /// Some values of the component being applied come from a Secret, and may be stored only in one.
+    pub has_secret_values: bool,
     /// The values that must not be logged.
     pub secrets: Redactor,
     /// The version of the package that is being applied or restored, for the release records.

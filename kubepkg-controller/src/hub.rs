@@ -13,10 +13,12 @@ mod context;
 mod coordinator;
 mod fleet;
 mod member;
+mod pace;
 mod rollout;
 #[cfg(test)]
 mod scenarios;
 mod session;
+mod target;
 mod writes;
 
 use std::sync::Arc;

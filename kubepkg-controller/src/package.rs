@@ -4,6 +4,7 @@
 //! question, which `answer` reads; an action, which `perform` writes; or a report, which ends the pass with at most one
 //! write of the Package's status. Everything that must outlive the process is in the API server after every step.
 
+mod adoption;
 mod answer;
 mod cache;
 mod cel;

@@ -6,6 +6,7 @@
 
 mod context;
 mod decide;
+mod demand;
 mod refresh;
 mod select;
 mod state;

@@ -13,8 +13,7 @@ const STEPS: &[Step] = &[
     ("tidy", check_tidy),
     ("dependencies", deny),
     ("clippy", clippy),
-    ("docs", docs),
-    ("compatibility", compat::check),
+    ("docs, compat", compat::check),
     ("assets", build_assets),
     ("tests", tests),
     ("manual", || manual::build(true)),
@@ -58,15 +57,6 @@ fn clippy() -> Result<()> {
 fn lint(targets: &str) -> Result<()> {
     run(
         cargo().args(["clippy", "--workspace", targets, "--", "-D", "warnings"]),
-        "",
-    )
-}
-
-fn docs() -> Result<()> {
-    run(
-        cargo()
-            .args(["doc", "--workspace", "--no-deps"])
-            .env("RUSTDOCFLAGS", "-D warnings"),
         "",
     )
 }

@@ -28,23 +28,37 @@ const MOVED: &[(&str, &[&str])] = &[
     ("kubepkg-operator", &["kubepkg-runtime"]),
 ];
 
-/// Compares every released crate with its current version.
+/// Compares every released crate with its current version, whose documentation must have no warnings.
 pub(crate) fn check() -> Result<()> {
     let releases: Vec<_> = RELEASED
         .iter()
         .copied()
         .map(released)
         .collect::<Result<_>>()?;
-    let current = document(root())?;
-    let mut broken = Vec::new();
-    for (commit, released) in RELEASED.iter().zip(releases) {
-        println!("comparing with {commit:.7}");
-        broken.extend(
-            breaks(&released, &current)?
-                .iter()
-                .map(|problem| format!("since {commit:.7}: {problem}")),
-        );
+    let current = document(root(), "--deny=warnings")?;
+    for (name, targets) in MOVED {
+        inline_moved_items(&current, name, targets)?;
     }
+    tools::ensure(&[tools::SEMVER_CHECKS])?;
+    let compare = |commit: &str, released: &Path| -> Result<Vec<String>> {
+        let problems = breaks(released, &current)?.into_iter();
+        Ok(problems
+            .map(|problem| format!("since {commit:.7}: {problem}"))
+            .collect())
+    };
+    // Most of a comparison is reading JSON, on one core.
+    let broken = std::thread::scope(|scope| {
+        let pairs = RELEASED.iter().zip(&releases);
+        let threads: Vec<_> = pairs
+            .map(|(commit, released)| scope.spawn(|| compare(commit, released)))
+            .collect();
+        let failed = || Err(Failure::Message("a comparison panicked".to_owned()));
+        let results = threads
+            .into_iter()
+            .map(|thread| thread.join().unwrap_or_else(|_| failed()));
+        results.collect::<Result<Vec<_>>>()
+    })?
+    .concat();
     Failure::unless_empty("the released API is broken", &broken)
 }
 
@@ -70,10 +84,12 @@ fn breaks(released: &Path, current: &Path) -> Result<Vec<String>> {
             ])
             .arg(json_path(released, &name))
             .arg("--current-rustdoc")
-            .arg(with_moved_items(current, &name)?);
-        println!("{name}");
-        if run(&mut compare, "").is_err() {
-            broken.push(format!("{name} has breaking changes; see above"));
+            .arg(compared_path(current, &name));
+        let result = compare.output().map_err(file("compare with", released))?;
+        if !result.status.success() {
+            let report =
+                String::from_utf8_lossy(&[result.stdout, result.stderr].concat()).into_owned();
+            broken.push(format!("{name} has breaking changes:\n{report}"));
         }
     }
     Ok(broken)
@@ -124,7 +140,7 @@ fn released(commit: &str) -> Result<PathBuf> {
     fs::read_to_string(&manifest)
         .and_then(|text| fs::write(&manifest, text.lines().map(mark).collect::<String>()))
         .map_err(file("edit", &manifest))?;
-    let documented = document(&directory)?;
+    let documented = document(&directory, "--cap-lints=allow")?;
     for name in published(&directory)?.keys() {
         let path = json_path(&documented, name);
         fs::copy(&path, json_path(&directory, name)).map_err(file("copy", &path))?;
@@ -136,7 +152,7 @@ fn released(commit: &str) -> Result<PathBuf> {
 }
 
 /// Writes the rustdoc JSON of a workspace's libraries and returns its directory.
-fn document(workspace: &Path) -> Result<PathBuf> {
+fn document(workspace: &Path, lints: &str) -> Result<PathBuf> {
     let target = built()?.join("..");
     let mut command = cargo();
     command
@@ -146,29 +162,34 @@ fn document(workspace: &Path) -> Result<PathBuf> {
         .env("RUSTDOC", root().join("xtask/tools/unstable-rustdoc"))
         .env(
             "RUSTDOCFLAGS",
-            "-Zunstable-options --output-format=json --document-private-items --document-hidden-items --cap-lints=allow",
+            format!("-Zunstable-options --output-format=json --document-private-items --document-hidden-items {lints}"),
         );
     run(&mut command, "")?;
     Ok(target.join("doc"))
 }
 
 /// The JSON of a crate, including the items that it re-exports from the crates in [`MOVED`].
-fn with_moved_items(directory: &Path, name: &str) -> Result<PathBuf> {
-    let Some((_, targets)) = MOVED.iter().find(|(from, _)| *from == name) else {
-        return Ok(json_path(directory, name));
+fn compared_path(directory: &Path, name: &str) -> PathBuf {
+    let suffix = if MOVED.iter().any(|(from, _)| *from == name) {
+        "-inlined"
+    } else {
+        ""
     };
+    json_path(directory, &format!("{name}{suffix}"))
+}
+
+fn inline_moved_items(directory: &Path, name: &str, targets: &[&str]) -> Result<()> {
     let read = |name: &&str| {
         let path = json_path(directory, name);
         json(&fs::read_to_string(&path).map_err(file("read", &path))?)
     };
     let crates: Vec<Value> = [name]
         .iter()
-        .chain(*targets)
+        .chain(targets)
         .map(read)
         .collect::<Result<_>>()?;
-    let path = json_path(directory, &format!("{name}-inlined"));
-    fs::write(&path, inline::merge(crates).to_string()).map_err(file("write", &path))?;
-    Ok(path)
+    let path = compared_path(directory, name);
+    fs::write(&path, inline::merge(crates).to_string()).map_err(file("write", &path))
 }
 
 fn json_path(directory: &Path, name: &str) -> PathBuf {

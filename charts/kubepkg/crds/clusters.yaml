@@ -66,6 +66,8 @@ spec:
             - kubeconfigSecretRef
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: Observed state of the member cluster.
             properties:
               conditions:
@@ -187,6 +189,8 @@ spec:
             - kubeconfigSecretRef
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: Observed state of the member cluster.
             properties:
               conditions:
@@ -308,6 +312,8 @@ spec:
             - kubeconfigSecretRef
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: Observed state of the member cluster.
             properties:
               conditions:

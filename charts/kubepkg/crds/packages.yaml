@@ -243,6 +243,8 @@ spec:
                 type: string
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: Observed state of a package.
             properties:
               available:
@@ -322,6 +324,10 @@ spec:
                   type: object
                 description: Required packages and whether each is ready.
                 type: object
+              digest:
+                description: The digest of the source that is applied, if that came
+                  from a repository.
+                type: string
               history:
                 description: The last revisions, newest first, at most ten.
                 items:
@@ -624,6 +630,8 @@ spec:
                 type: string
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: Observed state of a package.
             properties:
               available:
@@ -703,6 +711,10 @@ spec:
                   type: object
                 description: Required packages and whether each is ready.
                 type: object
+              digest:
+                description: The digest of the source that is applied, if that came
+                  from a repository.
+                type: string
               history:
                 description: The last revisions, newest first, at most ten.
                 items:
@@ -1005,6 +1017,8 @@ spec:
                 type: string
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: Observed state of a package.
             properties:
               available:
@@ -1084,6 +1098,10 @@ spec:
                   type: object
                 description: Required packages and whether each is ready.
                 type: object
+              digest:
+                description: The digest of the source that is applied, if that came
+                  from a repository.
+                type: string
               history:
                 description: The last revisions, newest first, at most ten.
                 items:

@@ -444,11 +444,24 @@ spec:
                     description: Stop once a cluster that took the change reports
                       a failure; true by default.
                     type: boolean
+                  soak:
+                    description: How long the canaries must have been healthy with
+                      a change before other clusters take it.
+                    pattern: ^[-+]?(0|([0-9]+(\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h)(([0-9]+(\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h))*)$
+                    type: string
                 type: object
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: Progress of the set.
             properties:
+              approved:
+                additionalProperties:
+                  type: string
+                description: The digest of each package's source that the canaries
+                  have passed. The other clusters are pinned to it.
+                type: object
               change:
                 description: The current change, 16 hexadecimal digits.
                 type: string
@@ -489,7 +502,8 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               conditions:
-                description: Ready and RolloutPaused.
+                description: Ready and RolloutPaused, with Stalled while the rollout
+                  is paused.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -557,6 +571,35 @@ spec:
               readyClusters:
                 description: Clusters whose packages are all ready.
                 format: int32
+                type: integer
+              removing:
+                description: Clusters in pendingCleanup whose cleanup has started.
+                items:
+                  type: string
+                type: array
+              sequence:
+                description: Counts the changes. Members record it, so that a hub
+                  which was restored from an older backup notices.
+                format: int64
+                type: integer
+              soaking:
+                additionalProperties:
+                  type: string
+                description: The digest of each package's source that the canaries
+                  are healthy with.
+                type: object
+              soakingSince:
+                description: Since when they are. Only kept with spec.rollout.soak.
+                format: date-time
+                type: string
+              takeOver:
+                description: The last value of the annotation kubepkg.dev/take-over
+                  that the hub has acted on.
+                type: string
+              takenOverAt:
+                description: The sequence that this take-over started. Objects with
+                  a lower one may be overwritten, whoever wrote them.
+                format: int64
                 type: integer
               updatedClusters:
                 description: Clusters that have the current change.
@@ -997,11 +1040,24 @@ spec:
                     description: Stop once a cluster that took the change reports
                       a failure; true by default.
                     type: boolean
+                  soak:
+                    description: How long the canaries must have been healthy with
+                      a change before other clusters take it.
+                    pattern: ^[-+]?(0|([0-9]+(\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h)(([0-9]+(\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h))*)$
+                    type: string
                 type: object
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: Progress of the set.
             properties:
+              approved:
+                additionalProperties:
+                  type: string
+                description: The digest of each package's source that the canaries
+                  have passed. The other clusters are pinned to it.
+                type: object
               change:
                 description: The current change, 16 hexadecimal digits.
                 type: string
@@ -1042,7 +1098,8 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               conditions:
-                description: Ready and RolloutPaused.
+                description: Ready and RolloutPaused, with Stalled while the rollout
+                  is paused.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -1110,6 +1167,35 @@ spec:
               readyClusters:
                 description: Clusters whose packages are all ready.
                 format: int32
+                type: integer
+              removing:
+                description: Clusters in pendingCleanup whose cleanup has started.
+                items:
+                  type: string
+                type: array
+              sequence:
+                description: Counts the changes. Members record it, so that a hub
+                  which was restored from an older backup notices.
+                format: int64
+                type: integer
+              soaking:
+                additionalProperties:
+                  type: string
+                description: The digest of each package's source that the canaries
+                  are healthy with.
+                type: object
+              soakingSince:
+                description: Since when they are. Only kept with spec.rollout.soak.
+                format: date-time
+                type: string
+              takeOver:
+                description: The last value of the annotation kubepkg.dev/take-over
+                  that the hub has acted on.
+                type: string
+              takenOverAt:
+                description: The sequence that this take-over started. Objects with
+                  a lower one may be overwritten, whoever wrote them.
+                format: int64
                 type: integer
               updatedClusters:
                 description: Clusters that have the current change.
@@ -1550,11 +1636,24 @@ spec:
                     description: Stop once a cluster that took the change reports
                       a failure; true by default.
                     type: boolean
+                  soak:
+                    description: How long the canaries must have been healthy with
+                      a change before other clusters take it.
+                    pattern: ^[-+]?(0|([0-9]+(\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h)(([0-9]+(\.[0-9]*)?|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h))*)$
+                    type: string
                 type: object
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: Progress of the set.
             properties:
+              approved:
+                additionalProperties:
+                  type: string
+                description: The digest of each package's source that the canaries
+                  have passed. The other clusters are pinned to it.
+                type: object
               change:
                 description: The current change, 16 hexadecimal digits.
                 type: string
@@ -1595,7 +1694,8 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               conditions:
-                description: Ready and RolloutPaused.
+                description: Ready and RolloutPaused, with Stalled while the rollout
+                  is paused.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -1663,6 +1763,35 @@ spec:
               readyClusters:
                 description: Clusters whose packages are all ready.
                 format: int32
+                type: integer
+              removing:
+                description: Clusters in pendingCleanup whose cleanup has started.
+                items:
+                  type: string
+                type: array
+              sequence:
+                description: Counts the changes. Members record it, so that a hub
+                  which was restored from an older backup notices.
+                format: int64
+                type: integer
+              soaking:
+                additionalProperties:
+                  type: string
+                description: The digest of each package's source that the canaries
+                  are healthy with.
+                type: object
+              soakingSince:
+                description: Since when they are. Only kept with spec.rollout.soak.
+                format: date-time
+                type: string
+              takeOver:
+                description: The last value of the annotation kubepkg.dev/take-over
+                  that the hub has acted on.
+                type: string
+              takenOverAt:
+                description: The sequence that this take-over started. Objects with
+                  a lower one may be overwritten, whoever wrote them.
+                format: int64
                 type: integer
               updatedClusters:
                 description: Clusters that have the current change.

@@ -104,6 +104,8 @@ spec:
             - url
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: The most recently accepted index and root.
             properties:
               conditions:
@@ -301,6 +303,8 @@ spec:
             - url
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: The most recently accepted index and root.
             properties:
               conditions:
@@ -498,6 +502,8 @@ spec:
             - url
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: The most recently accepted index and root.
             properties:
               conditions:

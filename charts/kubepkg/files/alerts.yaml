@@ -45,6 +45,24 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The root of trust of repository {{ $labels.repository }} expires within 30 days
+      - alert: KubepkgClusterUnreachable
+        expr: max without (instance, pod) (kubepkg_cluster_reachable) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The hub cannot work with cluster {{ $labels.cluster }}
+      - alert: KubepkgRolloutPaused
+        expr: max without (instance, pod) (kubepkg_packageset_paused) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The rollout of set {{ $labels.set }} is paused
+      - alert: KubepkgSetNotReady
+        expr: max without (instance, pod, state) (kubepkg_packageset_clusters{state="ready"}) < max without (instance, pod, state) (kubepkg_packageset_clusters{state="selected"})
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: Set {{ $labels.set }} has clusters that are not ready
       - alert: KubepkgReconcileErrors
         expr: sum without (instance, pod) (rate(kubepkg_reconcile_errors_total[5m])) > 0
         for: 15m

@@ -53,6 +53,10 @@ rules:
   - apiGroups: [helm.toolkit.fluxcd.io, source.toolkit.fluxcd.io]
     resources: [helmreleases, ocirepositories, helmrepositories, helmcharts]
     verbs: [get, list, watch, create, update, patch, delete]
+  # For values that must not be in a HelmRelease.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [create, update, delete]
   - apiGroups: [apps]
     resources: [deployments, statefulsets, daemonsets]
     verbs: [list, watch]

@@ -101,3 +101,27 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations: {summary: No operator replica has been the leader for 5 minutes}
+  - interval: 5m
+    input_series:
+      - {series: 'kubepkg_cluster_reachable{cluster="a"}', values: '0x30'}
+      - {series: 'kubepkg_cluster_reachable{cluster="b"}', values: '1x30'}
+      - {series: 'kubepkg_packageset_paused{set="s"}', values: '1x30'}
+      - {series: 'kubepkg_packageset_clusters{set="s",state="ready"}', values: '1x30'}
+      - {series: 'kubepkg_packageset_clusters{set="s",state="selected"}', values: '2x30'}
+    alert_rule_test:
+      - alertname: KubepkgClusterUnreachable
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: a}
+            exp_annotations: {summary: The hub cannot work with cluster a}
+      - alertname: KubepkgRolloutPaused
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, set: s}
+            exp_annotations: {summary: The rollout of set s is paused}
+      - {alertname: KubepkgSetNotReady, eval_time: 110m, exp_alerts: []}
+      - alertname: KubepkgSetNotReady
+        eval_time: 130m
+        exp_alerts:
+          - exp_labels: {severity: warning, set: s}
+            exp_annotations: {summary: Set s has clusters that are not ready}

@@ -163,9 +163,10 @@ impl Installer {
             .packages
             .first_mut()
             .ok_or_else(|| ClientError::NoPackage(name.to_owned()))?;
-        package
-            .annotations
-            .insert(keys::ADOPT, Some("true".to_owned()));
+        package.annotations.extend([
+            (keys::ADOPT, Some("true".to_owned())),
+            (keys::ADOPTED, None),
+        ]);
         package.package.repository = package.repository.clone().unwrap_or_default();
         let components = self.take_over(package, placements).await?;
         let changes_version = !is_running(&package.source, &components);

@@ -11,5 +11,5 @@ mod requirements;
 pub use crate::compat::register;
 pub use error::HubError;
 pub use kubeconfig::MemberConfig;
-pub use members::{Registration, sets_on, unregister};
+pub use members::{Registration, pause, sets_on, take_over, unregister};
 pub use plan::{ClusterPlan, ObjectPlan, SetPlan, plan};

@@ -24,6 +24,7 @@ pub struct Installer {
     pub(crate) profile: OperatorProfile,
     pub(crate) changed_files: Vec<SourceFile>,
     warnings: Vec<String>,
+    is_forced: bool,
 }
 
 impl Installer {
@@ -42,7 +43,13 @@ impl Installer {
             profile: cluster.profile().await,
             changed_files: Vec::new(),
             warnings,
+            is_forced: false,
         })
+    }
+
+    /// Lets plans change Packages that a PackageSet manages, although its hub changes them back.
+    pub fn force(&mut self) {
+        self.is_forced = true;
     }
 
     /// Adds a hand-written PackageSource. The server validates it now; [`Installer::apply`] writes it.
@@ -112,7 +119,8 @@ impl Installer {
     /// Has the server validate every write of a plan from [`Installer::planner`], without changing anything.
     ///
     /// # Errors
-    /// [`ClientError::Suspended`], [`ClientError::PlanInProgress`], [`ClientError::Request`] or [`ClientError::Stale`].
+    /// [`ClientError::Suspended`], [`ClientError::ManagedBySet`], [`ClientError::PlanInProgress`],
+    /// [`ClientError::Request`] or [`ClientError::Stale`].
     pub async fn check(&self, proposal: &Proposal) -> Result<(), ClientError> {
         for Resolved {
             name,
@@ -127,6 +135,12 @@ impl Installer {
                     .packages
                     .get(name)
                     .is_some_and(|package| package.spec != *spec);
+            let edited = self
+                .view
+                .packages
+                .get(name)
+                .filter(|package| package.spec != *spec && !self.is_forced);
+            edited.map_or(Ok(()), crate::operations::refuse_managed)?;
             if changes && spec.suspend {
                 return Err(ClientError::Suspended(name.clone()));
             }

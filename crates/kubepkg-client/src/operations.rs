@@ -47,6 +47,8 @@ pub struct RemoveOptions {
     pub keep_volumes: bool,
     /// Stop managing the packages, and leave everything running.
     pub orphan: bool,
+    /// Also remove packages that a PackageSet manages.
+    pub force: bool,
 }
 
 impl Cluster {
@@ -208,12 +210,7 @@ impl Cluster {
         let mut packages = Vec::new();
         for name in names {
             let package = self.existing(name).await?;
-            if let Some(set) = package.labels().get(keys::PACKAGE_SET_LABEL) {
-                return Err(ClientError::ManagedBySet {
-                    package: package.name_any(),
-                    set: set.clone(),
-                });
-            }
+            refuse_managed(&package)?;
             packages.push(package);
         }
 
@@ -243,10 +240,15 @@ impl Cluster {
         options: RemoveOptions,
     ) -> Result<Goals, ClientError> {
         let mut goals = Goals::default();
-        for (name, package) in plan
+        let removed = plan
             .iter()
-            .filter_map(|step| view.packages.get_key_value(&step.package))
-        {
+            .filter_map(|step| view.packages.get_key_value(&step.package));
+        if !options.force {
+            removed
+                .clone()
+                .try_for_each(|(_, package)| refuse_managed(package))?;
+        }
+        for (name, package) in removed {
             if options.no_hooks {
                 self.annotate::<Package>(name, keys::NO_HOOKS, "true", options.dry_run)
                     .await?;
@@ -267,6 +269,18 @@ impl Cluster {
         }
         Ok(goals)
     }
+}
+
+/// Refuses to change a Package that a hub would change back.
+pub(crate) fn refuse_managed(package: &Package) -> Result<(), ClientError> {
+    let set = package.labels().get(keys::PACKAGE_SET_LABEL);
+    set.filter(|_| kubepkg_plan::stays(package))
+        .map_or(Ok(()), |set| {
+            Err(ClientError::ManagedBySet {
+                package: package.name_any(),
+                set: set.clone(),
+            })
+        })
 }
 
 fn forget_ended_plan(package: &mut Package) {

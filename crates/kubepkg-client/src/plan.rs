@@ -195,7 +195,7 @@ impl<'a> Planner<'a> {
         Ok(proposal)
     }
 
-    /// Upgrades every outdated package that is not suspended, rolled back, locked, or pinned to a version that it has yet to reach.
+    /// Upgrades every outdated package that is not suspended, rolled back, locked, managed by a hub, or pinned to a version that it has yet to reach.
     /// Requirers have priority over what they require.
     ///
     /// # Errors
@@ -217,6 +217,11 @@ impl<'a> Planner<'a> {
         };
         outdated.retain(|one| {
             !(view.is_suspended(&one.package) || supply.is_fixed(&one.package) || awaits_pin(one))
+        });
+        outdated.retain(|one| {
+            view.packages
+                .get(&one.package)
+                .is_some_and(|package| crate::operations::refuse_managed(package).is_ok())
         });
         let names = view.requirers_first(outdated.iter().map(|one| one.package.as_str()));
         self.upgrade(

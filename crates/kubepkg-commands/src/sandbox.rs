@@ -54,9 +54,15 @@ impl Sandbox {
     /// Starts one; it is ready when this returns.
     pub(crate) async fn start(settings: &Settings) -> Result<Self, SandboxFailure> {
         let options = ApiOptions::default();
-        let (server, found) = match &settings.dir {
-            Some(dir) => ApiServer::open(&options, dir)?,
-            None => (ApiServer::new(&options), Found::Nothing),
+        let (server, found) = if let Some(dir) = &settings.dir {
+            ApiServer::open(&options, dir)?
+        } else {
+            // A hub tells clusters apart by the UID of kube-system. Everything later repeats from run to run.
+            let unique = std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), 0);
+            (
+                ApiServer::new(&options.clone().seed(unique)).fork(&options),
+                Found::Nothing,
+            )
         };
         let listener = server.listen_on(settings.port)?;
         let (kubeconfig, folder) = if let Some(kubeconfig) = server.kubeconfig() {

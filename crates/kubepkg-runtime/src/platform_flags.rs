@@ -51,8 +51,11 @@ pub(crate) struct PlatformFlags {
     /// Run this executable for a function image in the pipelines of drafts (repeatable)
     #[arg(long, value_name = "IMAGE=FILE", requires = "drafts")]
     pub(crate) draft_function: Vec<kubepkg_draft::Mapping>,
-    /// Secret in each release's namespace that Flux pulls charts with
-    #[arg(long, value_name = "NAME", help_heading = "Backends")]
+    /// Kubeconfig to use instead of the pod's service account or `KUBECONFIG`
+    #[arg(long, value_name = "FILE")]
+    pub(crate) kubeconfig: Option<std::path::PathBuf>,
+    /// Secrets in each release's namespace that Flux pulls charts with. Without a host, a Docker config for the hosts that it names
+    #[arg(long, value_name = "[HOST=]NAME[,...]", help_heading = "Backends")]
     pub(crate) flux_source_secret: Option<String>,
     /// Namespace of Argo CD Applications; `argocd` if not set
     #[arg(long, value_name = "NAMESPACE", help_heading = "Backends")]

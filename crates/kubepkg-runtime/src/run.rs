@@ -39,7 +39,7 @@ pub(crate) async fn run_with(options: &Options, extensions: &Extensions) -> Resu
     kubepkg_source::init_crypto();
     let flags = &with_default_cache(&options.flags);
     let pages = Pages::default();
-    let config = kubepkg_connect::config(None, None)
+    let config = kubepkg_connect::config(extensions.flags.kubeconfig.as_deref(), None)
         .await
         .map_err(|error| RunError::NoCluster(Box::new(kube::Error::InferKubeconfig(error))))?;
     let unobserved =

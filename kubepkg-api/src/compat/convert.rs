@@ -72,10 +72,11 @@ convert!(crate::RepositoryStatus, v1::RepositoryStatus, {
 convert!(crate::PackageSetStatus, v1::PackageSetStatus, {
     observed_generation, conditions, clusters, ready_clusters, updated_clusters, change
 });
-convert!(crate::PackageSetSpec, v1::PackageSetSpec, { cluster_selector, repositories: list, packages: list, rollout });
+convert!(crate::PackageSetSpec, v1::PackageSetSpec, { cluster_selector, repositories: list, packages: list, rollout: option });
+convert!(crate::Rollout, v1::Rollout, { max_in_progress, canary, pause_on_failure });
 convert!(crate::SetRepository, v1::SetRepository, { name, spec: one });
 convert!(crate::SetPackage, v1::SetPackage, { name, spec: option });
-convert!(extended::PackageSetSpec, v1::PackageSetSpec, { cluster_selector, repositories: list, packages: list, rollout });
+convert!(extended::PackageSetSpec, v1::PackageSetSpec, { cluster_selector, repositories: list, packages: list, rollout: option });
 convert!(extended::SetRepository, v1::SetRepository, { name, spec: one });
 convert!(extended::SetPackage, v1::SetPackage, { name, spec: option });
 convert_extended! { RepositorySpec { plain_http_registries } }

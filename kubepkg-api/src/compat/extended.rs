@@ -7,8 +7,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use self::package::{Package, PackageSpec};
+use super::package_set::Rollout;
 use super::{package_set, repository};
-use crate::Rollout;
 use crate::canonical::CanonicalError;
 use crate::digest::Digest;
 use crate::pattern::SUBDOMAIN;

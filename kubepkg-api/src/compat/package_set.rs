@@ -6,9 +6,9 @@ use serde::{Deserialize, Serialize};
 
 use super::package::PackageSpec;
 use super::repository::RepositorySpec;
+use crate::SetCluster;
 use crate::pattern::SUBDOMAIN;
 use crate::serial::{is_zero, is_zero_64};
-use crate::{Rollout, SetCluster};
 
 /// The repositories and packages to install, and the clusters to install them in.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -54,6 +54,31 @@ pub struct SetPackage {
     /// Its spec.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub spec: Option<PackageSpec>,
+}
+
+/// How a change is rolled out across the clusters.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", default)]
+#[deprecated(note = "use `v1::Rollout`")]
+pub struct Rollout {
+    /// Maximum number of clusters that are updated at once; 0 means no limit.
+    #[serde(skip_serializing_if = "is_zero")]
+    #[schemars(range(min = 0))]
+    pub max_in_progress: i32,
+    /// Labels of the clusters that take the change before the others.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub canary: Option<LabelSelector>,
+    /// Stop once a cluster that took the change reports a failure; true by default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("default" = true))]
+    pub pause_on_failure: Option<bool>,
+}
+
+impl Rollout {
+    /// Whether a failure stops the rollout.
+    pub fn pauses_on_failure(&self) -> bool {
+        self.pause_on_failure.unwrap_or(true)
+    }
 }
 
 /// Progress of the set.

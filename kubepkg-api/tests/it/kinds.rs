@@ -7,8 +7,7 @@ use kube::api::{DeleteParams, ListParams, Patch, PatchParams, PostParams};
 use kube::{Api, Client, ResourceExt};
 use kubepkg_api::condition::{self, Status};
 use kubepkg_api::v1::{
-    Cluster, Package, PackageRevision, PackageSet, PackageSource, PackageSpec, PackageStatus,
-    Repository,
+    Cluster, Package, PackageRevision, PackageSet, PackageSource, PackageSpec, Repository,
 };
 use kubepkg_api::{ApiGroup, Guarded, Kind, PackageReason, PackageSourceSpec, keys, spec_digest};
 use serde::Serialize;
@@ -127,7 +126,9 @@ async fn the_status_is_written_apart_from_the_spec() {
         .await
         .unwrap();
 
-    let mut status = PackageStatus::default();
+    // No generation has been observed, so kstatus does not call it Current.
+    let mut status = created.status.clone().unwrap();
+    assert_eq!(status.observed_generation, -1);
     status.version = "1.2.3".into();
     status.current_revision = 1;
     condition::set(

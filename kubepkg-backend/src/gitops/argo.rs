@@ -81,6 +81,11 @@ impl ArgoBackend {
             .await?
             .argo_application(&self.options);
         let mut application = owned::updated(live, &wanted, component);
+        if application["spec"]["ignoreDifferences"].is_array()
+            && let Some(options) = application["spec"]["syncPolicy"]["syncOptions"].as_array_mut()
+        {
+            options.push("RespectIgnoreDifferences=true".into());
+        }
         if let Some(live) = live {
             self.protect_crds(live).await?;
             restart_sync(&mut application);
@@ -391,7 +396,7 @@ fn progress(application: &Value) -> Progress {
     match (error, text(&status["health"]["status"])) {
         (Some(error), _) => Progress::Retrying(error),
         (None, "Healthy") if synced => Progress::Ready,
-        (None, "Degraded") if synced => Progress::Failed("health is Degraded".to_owned()),
+        (None, "Degraded") if synced => Progress::Retrying("health is Degraded".to_owned()),
         (None, health) => Progress::Pending(format!("{} and {health}", text(&sync["status"]))),
     }
 }
@@ -423,7 +428,7 @@ mod tests {
             (
                 "Succeeded",
                 "Degraded",
-                Progress::Failed("health is Degraded".into()),
+                Progress::Retrying("health is Degraded".into()),
             ),
         ] {
             assert_eq!(progress(&application(2, phase, health)), expected);

@@ -1,5 +1,7 @@
 //! The `flux` backend: a chart source and a HelmRelease for each component.
 
+mod companions;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,6 +10,7 @@ use kubepkg_api::{Digest, keys};
 use kubepkg_source::Charts;
 use serde_json::Value;
 
+use self::companions::SECRET;
 use super::handoff::{CAPABILITIES, Handoff, Kind, reference};
 use super::owned::{self, Progress, describe, items, text};
 use super::release::FluxOptions;
@@ -74,12 +77,17 @@ impl FluxBackend {
         let mut release = self.handoff.release(component).await?;
         release.wait_strategy = rollout.wait_strategy;
         release.patches.clone_from(&rollout.patches);
+        self.check_version(&release, live).await?;
+        if live.is_none() {
+            self.ensure_namespace(&target.placement.namespace).await?;
+        }
+        let options = self.options_for(&release).await?;
         let kinds: &[Kind] = if release.oci_url().is_some() {
             &[OCI_REPOSITORY]
         } else {
             &[REPOSITORY, CHART]
         };
-        for (kind, wanted) in kinds.iter().zip(release.flux_sources(&self.options)) {
+        for (kind, wanted) in kinds.iter().zip(release.flux_sources(&options)) {
             let source = self.ensure_source(*kind, &wanted, component).await?;
             if wanted["kind"] == "HelmChart" {
                 match chart_progress(&source, &component.chart_digest) {
@@ -88,9 +96,12 @@ impl FluxBackend {
                 }
             }
         }
-        let written = self
-            .write(RELEASE, live, &release.flux_release(), component)
-            .await?;
+        let mut wanted = release.flux_release();
+        if rollout.has_secret_values {
+            let secret = companions::move_values(&mut wanted, component);
+            self.ensure_source(SECRET, &secret, component).await?;
+        }
+        let written = self.write(RELEASE, live, &wanted, component).await?;
         Ok(owned::outcome(&written, progress(&written), target))
     }
 
@@ -172,14 +183,15 @@ impl FluxBackend {
         self.handoff.write(kind, &object).await
     }
 
-    /// Deletes the sources of a release other than `in_use`, and returns one that may still exist.
+    /// Deletes the sources and values of a release that the HelmRelease with this spec does not use, and returns one that may still exist.
     async fn delete_sources(
         &self,
         target: &Target,
-        in_use: &Value,
+        spec: &Value,
     ) -> Result<Option<Value>, BackendError> {
         let mut unused = self.sources(&target.package, &target.placement).await?;
-        unused.retain(|(_, source)| source["metadata"]["name"] != *in_use);
+        let in_use = [&spec["chartRef"]["name"], &spec["valuesFrom"][0]["name"]];
+        unused.retain(|(_, source)| !in_use.contains(&&source["metadata"]["name"]));
         for (kind, source) in &unused {
             self.handoff.delete(*kind, source).await?;
         }
@@ -191,9 +203,9 @@ impl FluxBackend {
         package: &str,
         placement: &Placement,
     ) -> Result<Vec<(Kind, Value)>, BackendError> {
-        let selector = format!("{}={package}", keys::PACKAGE_LABEL);
+        let selector = format!("{}={package},owner!=helm", keys::PACKAGE_LABEL);
         let mut sources = Vec::new();
-        for kind in [OCI_REPOSITORY, CHART, REPOSITORY] {
+        for kind in [SECRET, OCI_REPOSITORY, CHART, REPOSITORY] {
             let listed = self
                 .handoff
                 .list(kind, &placement.namespace, &selector)
@@ -216,7 +228,10 @@ impl Backend for FluxBackend {
     }
 
     fn supports(&self, feature: Feature) -> bool {
-        matches!(feature, Feature::Patches | Feature::HelmOwnership)
+        matches!(
+            feature,
+            Feature::Patches | Feature::HelmOwnership | Feature::SecretValues
+        )
     }
 
     async fn prepare(&self, request: PrepareRequest<'_>) -> Result<Digest, BackendError> {
@@ -244,8 +259,7 @@ impl Backend for FluxBackend {
         }
         let progress = progress(&live);
         if progress == Progress::Ready {
-            self.delete_sources(target, &live["spec"]["chartRef"]["name"])
-                .await?;
+            self.delete_sources(target, &live["spec"]).await?;
         }
         Ok(owned::outcome(&live, progress, target))
     }

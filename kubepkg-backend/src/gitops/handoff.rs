@@ -37,9 +37,10 @@ impl Kind {
             api_version,
             plural,
         } = self;
+        let root = if api_version == "v1" { "api" } else { "apis" };
         Request::new(match namespace {
-            "" => format!("/apis/{api_version}/{plural}"),
-            _ => format!("/apis/{api_version}/namespaces/{namespace}/{plural}"),
+            "" => format!("/{root}/{api_version}/{plural}"),
+            _ => format!("/{root}/{api_version}/namespaces/{namespace}/{plural}"),
         })
     }
 }

@@ -110,10 +110,16 @@ pub(super) const ADOPT_HINT: &str =
 pub(super) fn updated(live: Option<&Value>, wanted: &Value, component: &Component) -> Value {
     let target = &component.target;
     let mut object = live.unwrap_or(wanted).clone();
-    let previous = std::mem::replace(&mut object["spec"], wanted["spec"].clone());
-    for key in ["suspend", "serviceAccountName"] {
+    // A Secret has data instead of a spec.
+    let content = if wanted["kind"] == "Secret" {
+        "data"
+    } else {
+        "spec"
+    };
+    let previous = std::mem::replace(&mut object[content], wanted[content].clone());
+    for key in ["suspend", "serviceAccountName", "ignoreDifferences"] {
         if let Some(value) = previous.get(key) {
-            object["spec"][key] = value.clone();
+            object[content][key] = value.clone();
         }
     }
     let metadata = &mut object["metadata"];

@@ -13,8 +13,30 @@ use crate::{BackendError, Placement, UpgradeCrds};
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct FluxOptions {
-    /// The name of a Secret, in each release namespace, with which Flux logs in to chart repositories.
+    /// The Secrets, in each release namespace, with which Flux logs in to chart repositories: `HOST=NAME` or `NAME`,
+    /// separated by commas.
     pub secret: Option<String>,
+}
+
+impl FluxOptions {
+    /// The Secret for a host, and whether it is named for that host.
+    pub(super) fn secret_for(&self, host: &str) -> Option<(&str, bool)> {
+        let entries = || self.secret.iter().flat_map(|all| all.split(','));
+        let named = entries().find_map(|entry| entry.strip_prefix(host)?.strip_prefix('='));
+        let general = || entries().find(|entry| !entry.contains('='));
+        named
+            .map(|name| (name, true))
+            .or_else(|| Some((general()?, false)))
+    }
+}
+
+/// The host and port of a URL, which may lack its scheme.
+pub(super) fn host(url: &str) -> &str {
+    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
+    match rest.split(['/', '?']).next().unwrap_or_default() {
+        "index.docker.io" | "registry-1.docker.io" => "docker.io",
+        host => host,
+    }
 }
 
 /// Settings of the generated Argo CD Applications.
@@ -147,7 +169,10 @@ impl Release {
         let name = self.source_name();
         let source = |kind, mut spec: Value| {
             spec["interval"] = INTERVAL.into();
-            if let Some(secret) = options.secret.as_ref().filter(|_| kind != "HelmChart") {
+            if let Some((secret, _)) = options
+                .secret_for(host(&self.chart.repository))
+                .filter(|_| kind != "HelmChart")
+            {
                 spec["secretRef"] = json!({"name": secret});
             }
             self.object(

@@ -2,19 +2,19 @@
 
 use jiff::Timestamp;
 use kube::ResourceExt;
-use kubepkg_api::v1::hub::{CLUSTER_FINALIZER, Sets};
+use kubepkg_api::v1::hub::{CLUSTER_FINALIZER, CLUSTER_UID};
 use kubepkg_api::{ClusterReason, ClusterStatus, condition, keys};
 
-use super::fleet::{Decision, Link, Member};
+use super::fleet::{Decision, Fleet, Member};
 
 pub(super) fn decide(
     member: &Member,
-    sets: &Sets,
+    fleet: &Fleet,
     now: Timestamp,
 ) -> Option<Decision<ClusterStatus>> {
     let cluster = &member.cluster;
     let is_in_use = || {
-        sets.values().any(|set| {
+        fleet.sets.values().any(|set| {
             set.recorded()
                 .any(|name| Some(name) == cluster.metadata.name.as_deref())
         })
@@ -26,20 +26,22 @@ pub(super) fn decide(
     match (cluster.metadata.deletion_timestamp.is_some(), is_held) {
         (false, false) => return Some(Decision::AddFinalizer),
         (true, false) => return None,
-        (true, true) if member.is_abandoned() || !is_in_use() => {
+        (true, true) if fleet.is_abandoned(member) || !is_in_use() => {
             return Some(Decision::RemoveFinalizer);
         }
         _ => {}
     }
     let mut status = cluster.status.clone().unwrap_or_default();
-    let (reason, message) = match &member.link {
-        Link::Connecting => return None,
-        Link::Unreachable(message) => (ClusterReason::Unreachable, message.as_str()),
-        Link::Reachable(snapshot) => {
+    let (reason, message) = match fleet.reach(member) {
+        Err(obstacle) => obstacle?,
+        Ok(snapshot) => {
+            if let (None, Some(uid)) = (member.recorded_uid(), member.seen_uid()) {
+                return Some(Decision::Annotate(CLUSTER_UID, uid.to_owned()));
+            }
             status
                 .kubernetes_version
                 .clone_from(&snapshot.kubernetes_version);
-            (ClusterReason::Reachable, "kubepkg is installed")
+            (ClusterReason::Reachable, "kubepkg is installed".to_owned())
         }
     };
     status.observed_generation = cluster.metadata.generation.unwrap_or_default();
@@ -48,7 +50,7 @@ pub(super) fn decide(
         keys::READY,
         reason.status().into(),
         reason.as_str(),
-        message,
+        &message,
         status.observed_generation,
         now,
     );

@@ -3,6 +3,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use k8s_openapi::api::core::v1::Namespace;
 use kube::{Api, Client, Config, Resource};
 use kubepkg_api::v1::PackageSetStatus;
 use kubepkg_api::{ApiGroup, chain};
@@ -90,6 +91,14 @@ pub(super) async fn timed<T>(request: impl Future<Output = kube::Result<T>>) -> 
     tokio::time::timeout(REQUEST_TIMEOUT, request)
         .await
         .map_err(late)?
+}
+
+/// What identifies a cluster: the UID of its `kube-system` namespace. `None` if the client may not read it.
+pub(super) async fn cluster_uid(client: &Client) -> kube::Result<Option<String>> {
+    match timed(Api::<Namespace>::all(client.clone()).get("kube-system")).await {
+        Err(kube::Error::Api(status)) if matches!(status.code, 403 | 404) => Ok(None),
+        found => Ok(found?.metadata.uid),
+    }
 }
 
 /// An error as a status message.

@@ -11,11 +11,12 @@ use futures::future::{BoxFuture, RemoteHandle, ready};
 use futures::stream::BoxStream;
 use futures::{FutureExt, StreamExt};
 use jiff::Timestamp;
+use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::api::{ListParams, ObjectMeta, Patch, PatchParams, PostParams};
 use kube::core::object::HasStatus;
 use kube::runtime::{WatchStreamExt, watcher};
 use kube::{Api, Resource, ResourceExt};
-use kubepkg_api::v1::hub::{CLUSTER_FINALIZER, Set};
+use kubepkg_api::v1::hub::{CLUSTER_FINALIZER, KEEP_PACKAGES, Set};
 use kubepkg_api::v1::{Cluster, PackageSet, PackageSetSpec};
 use kubepkg_api::{Guarded, Kind, chain, condition, keys};
 use serde::Serialize;
@@ -23,9 +24,9 @@ use serde::de::DeserializeOwned;
 use serde_json::json;
 use tokio::time::{Instant, sleep_until};
 
-use super::context::{Context, describe, timed};
-use super::fleet::{Decision, Link, Member, is_older};
-use super::{cluster, member, rollout};
+use super::context::{Context, cluster_uid, describe, timed};
+use super::fleet::{Decision, Link, Member, is_older, keeps_packages};
+use super::{cluster, member, pace, rollout};
 
 /// Changes are collected for this long per member, since a pass and a set's status grow with the fleet.
 const BATCH_PER_MEMBER: Duration = Duration::from_millis(5);
@@ -64,6 +65,17 @@ impl Coordinator {
     }
 
     pub(super) async fn run(mut self) {
+        let hub = loop {
+            match cluster_uid(&self.ctx.client).await {
+                Ok(uid) => break uid,
+                Err(error) => tracing::warn!(
+                    error = describe(&error),
+                    "failed to identify the hub's cluster"
+                ),
+            }
+            tokio::time::sleep(AFTER_ERROR).await;
+        };
+        self.ctx.fleet().hub = hub;
         let (mut sets, mut clusters) = (watch(self.ctx.api()), watch(self.ctx.api()));
         // Nothing is decided before both lists are complete.
         if let (Some(first_sets), Some(first_clusters)) = (sets.next().await, clusters.next().await)
@@ -138,7 +150,18 @@ impl Coordinator {
         }
     }
 
-    fn store_set(&mut self, set: Set) {
+    fn store_set(&mut self, mut set: Set) {
+        // The garbage collector removes the finalizer of an orphaning delete at once.
+        let was_orphaned = self.ctx.fleet().sets.get(set.name()).is_some_and(|known| {
+            keeps_packages(known.object()) && known.object().uid() == set.object().uid()
+        });
+        if was_orphaned && !keeps_packages(set.object()) {
+            let mut object = set.object().clone();
+            object
+                .annotations_mut()
+                .insert(KEEP_PACKAGES.to_owned(), "true".to_owned());
+            set = Set::new(object);
+        }
         let known = self
             .ctx
             .fleet()
@@ -165,7 +188,7 @@ impl Coordinator {
         }
     }
 
-    fn store_cluster(&mut self, cluster: Cluster) {
+    fn store_cluster(&mut self, mut cluster: Cluster) {
         let name = cluster.name_any();
         let known = self
             .ctx
@@ -185,7 +208,14 @@ impl Coordinator {
         );
         let mut fleet = self.ctx.fleet();
         match fleet.members.get_mut(&name) {
-            Some(member) if member.cluster.spec == cluster.spec => member.cluster = cluster,
+            Some(member) if member.cluster.spec == cluster.spec => {
+                if keeps_packages(&member.cluster) && member.cluster.uid() == cluster.uid() {
+                    cluster
+                        .annotations_mut()
+                        .insert(KEEP_PACKAGES.to_owned(), "true".to_owned());
+                }
+                member.cluster = cluster;
+            }
             _ => {
                 let (task, handle) = member::run(
                     Arc::clone(&self.ctx),
@@ -217,7 +247,7 @@ impl Coordinator {
                 .values()
                 .filter_map(|member| {
                     Some((
-                        cluster::decide(member, &fleet.sets, now)?,
+                        cluster::decide(member, &fleet, now)?,
                         member.cluster.clone(),
                     ))
                 })
@@ -251,6 +281,18 @@ impl Coordinator {
                 self.store_set(Set::new(stored));
             }
         }
+        let soaks = self
+            .ctx
+            .fleet()
+            .sets
+            .values()
+            .filter_map(|set| pace::soak_left(set, now))
+            .min();
+        self.pass_at = self
+            .pass_at
+            .into_iter()
+            .chain(soaks.map(|left| Instant::now() + left))
+            .min();
         self.ctx.hub_changed.send_replace(());
     }
 
@@ -269,6 +311,9 @@ impl Coordinator {
         let written = if let Decision::WriteStatus(status) = decision {
             *object.status_mut() = Some(status);
             timed(api.replace_status(&name, &PostParams::default(), &object)).await
+        } else if let Decision::Annotate(key, value) = decision {
+            let patch = json!({ "metadata": { "resourceVersion": object.resource_version(), "annotations": { key: value } } });
+            timed(api.patch(&name, &PatchParams::default(), &Patch::Merge(patch))).await
         } else {
             object.finalizers_mut().retain(|held| held != finalizer);
             object
@@ -301,6 +346,16 @@ impl Coordinator {
             list(self.ctx.api::<PackageSet>()).await,
             list(self.ctx.api::<Cluster>()).await,
         );
+        let is_deleting = sets
+            .iter()
+            .chain(&clusters)
+            .flatten()
+            .any(|object| object.deletion_timestamp.is_some());
+        let is_letting_go = if is_deleting {
+            is_crd_deleted(&self.ctx).await
+        } else {
+            Some(false)
+        };
         let mut fleet = self.ctx.fleet();
         let known_sets = fleet
             .sets
@@ -313,10 +368,28 @@ impl Coordinator {
         let agrees = sets.zip(clusters).is_some_and(|(sets, clusters)| {
             sets.iter().map(intent).eq(known_sets) && clusters.iter().map(intent).eq(known_clusters)
         });
-        fleet.confirmed = agrees;
-        self.confirm_at = (!agrees).then(|| Instant::now() + GRACE);
+        fleet.confirmed = agrees && is_letting_go.is_some();
+        fleet.is_letting_go = is_letting_go.unwrap_or(fleet.is_letting_go);
+        self.confirm_at = (!fleet.confirmed).then(|| Instant::now() + GRACE);
+        self.ctx.member_changed.notify_one();
         self.ctx.hub_changed.send_replace(());
     }
+}
+
+/// Whether the CRD of sets or clusters is being deleted; `None` if that is unknown.
+async fn is_crd_deleted(ctx: &Context) -> Option<bool> {
+    let (api, group) = (
+        Api::<CustomResourceDefinition>::all(ctx.client.clone()),
+        &ctx.group,
+    );
+    for name in [PackageSet::crd_name(group), Cluster::crd_name(group)] {
+        match timed(api.get_metadata_opt(&name)).await {
+            Ok(Some(crd)) if crd.metadata.deletion_timestamp.is_none() => {}
+            Err(kube::Error::Api(status)) if status.code == 403 => {}
+            found => return found.ok().map(|_| true),
+        }
+    }
+    Some(false)
 }
 
 /// What changes when a user changes where packages should be. Deleting an object raises its generation.

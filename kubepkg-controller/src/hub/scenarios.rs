@@ -1,5 +1,7 @@
 //! The hub's three decisions, played against each other on data.
 
+mod mistakes;
+
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
@@ -59,12 +61,16 @@ impl Fleet {
 
     /// Carries out decisions until none is left, and returns the writes to members.
     fn settle(&mut self) -> String {
+        self.settle_at(NOW)
+    }
+
+    fn settle_at(&mut self, now: Timestamp) -> String {
         let mut log = Vec::new();
         loop {
             let decided = self
                 .sets
                 .values()
-                .find_map(|set| Some((rollout::decide(set, self, NOW)?, set.object().clone())));
+                .find_map(|set| Some((rollout::decide(set, self, now)?, set.object().clone())));
             if let Some((Decision::WriteStatus(status), mut set)) = decided {
                 set.status = Some(status);
                 self.sets
@@ -78,21 +84,34 @@ impl Fleet {
             else {
                 return log.join(", ");
             };
+            let hub = self.hub.clone();
             let objects = &mut self.snapshot(&name).objects;
             let object = objects.entry(write.key.clone()).or_default();
             let verb = match write.action {
                 Action::Put {
                     set,
                     change,
+                    sequence,
                     wanted,
                 } => {
-                    *object = MemberObject::default();
+                    if object.digest != wanted.digest {
+                        *object = MemberObject::default();
+                    }
+                    (object.sequence, object.hub) = (sequence, hub);
+                    wanted.spec["digest"]
+                        .as_str()
+                        .unwrap_or_default()
+                        .clone_into(&mut object.pin);
+                    wanted.spec["version"]
+                        .as_str()
+                        .unwrap_or_default()
+                        .clone_into(&mut object.version);
                     (object.owner, object.change, object.digest) =
                         (Some(set), Some(change), wanted.digest);
                     "put"
                 }
                 Action::HandOver { set } => {
-                    (object.owner, object.change) = (Some(set), None);
+                    (object.owner, object.change, object.sequence) = (Some(set), None, 0);
                     "hand over"
                 }
                 Action::Delete => {
@@ -169,27 +188,37 @@ fn canaries_go_first_and_an_unreachable_cluster_keeps_its_place() {
 }
 
 #[test]
-fn a_brief_failure_pauses_until_the_next_change() {
+fn a_failure_pauses_until_it_heals_or_the_change_differs() {
     let mut fleet = fleet(&["a", "b"]);
     fleet.apply(
         "s",
         &json!({"packages": web("1"), "rollout": {"maxInProgress": 1}}),
     );
     fleet.settle();
-    let mut recovered = fleet.web("a").clone();
-    recovered.ready = true;
+    let retrying = fleet.web("a").clone();
     fleet.web("a").failure = Some("timed out".into());
     fleet
         .snapshot("a")
-        .observe(ObjectKind::Package.key("web"), recovered.clone(), false);
+        .observe(ObjectKind::Package.key("web"), retrying.clone(), false);
     assert_eq!(fleet.settle(), "");
     // After a restart, only the status remembers.
-    *fleet.web("a") = recovered;
+    *fleet.web("a") = retrying;
     assert_eq!(fleet.settle(), "");
     assert_eq!(
         fleet.status("s").clusters[1].message,
         "waiting: the rollout is paused after a failure on a: web timed out"
     );
+    assert!(condition::is_true(
+        &fleet.status("s").conditions,
+        keys::STALLED
+    ));
+    fleet.web("a").ready = true;
+    assert_eq!(fleet.settle(), "put b/web");
+    assert!(!condition::is_true(
+        &fleet.status("s").conditions,
+        keys::STALLED
+    ));
+    fleet.web("b").failure = Some("timed out".into());
     fleet.apply("s", &json!({"packages": web("2")}));
     assert_eq!(fleet.settle(), "put a/web");
     fleet.web("a").failure = Some("timed out".into());
@@ -259,8 +288,7 @@ fn a_deleted_cluster_is_held_until_it_is_clean_unless_its_packages_are_kept() {
         metadata.deletion_timestamp = Some(NOW.into());
         metadata.annotations = Some([(KEEP_PACKAGES.to_owned(), keep.to_string())].into());
         let is_released = |fleet: &Fleet| {
-            cluster::decide(&fleet.members["a"], &fleet.sets, NOW)
-                == Some(Decision::RemoveFinalizer)
+            cluster::decide(&fleet.members["a"], fleet, NOW) == Some(Decision::RemoveFinalizer)
         };
         assert_eq!(is_released(&fleet), keep);
         assert_eq!(fleet.settle(), writes);

@@ -9,11 +9,11 @@ use futures::{StreamExt, TryStreamExt};
 use kube::api::{DeleteParams, DynamicObject, PostParams, Preconditions};
 use kube::runtime::watcher::{self, Event};
 use kube::{Api, Client, ResourceExt};
-use kubepkg_api::v1::hub::{Key, MemberObject, ObjectKind};
+use kubepkg_api::v1::hub::{HUB, Key, MemberObject, ObjectKind, SEQUENCE};
 use kubepkg_api::{chain, keys};
 use tokio::time::{Instant, sleep_until};
 
-use super::context::{Context, describe, timed};
+use super::context::{Context, cluster_uid, describe, timed};
 use super::fleet::{Link, Snapshot};
 use super::writes::{self, Action, Write};
 use crate::package::MANAGER;
@@ -85,6 +85,7 @@ impl Session<'_> {
         let kubernetes_version = self.client.apiserver_version().await?.git_version;
         let mut snapshot = Snapshot {
             kubernetes_version,
+            uid: cluster_uid(&self.client).await?,
             ..Snapshot::default()
         };
         let mut watches = Vec::new();
@@ -152,8 +153,9 @@ impl Session<'_> {
             Action::Put {
                 set,
                 change,
+                sequence,
                 wanted,
-            } => (set, Some((change, wanted))),
+            } => (set, Some((change, sequence, wanted))),
             Action::HandOver { set } => (set, None),
             Action::Delete => {
                 let preconditions = Preconditions {
@@ -180,11 +182,13 @@ impl Session<'_> {
         object
             .labels_mut()
             .insert(keys::PACKAGE_SET_LABEL.to_owned(), set.clone());
-        object.annotations_mut().remove(keys::PACKAGE_SET_CHANGE);
-        if let Some((change, wanted)) = put {
-            object
-                .annotations_mut()
-                .insert(keys::PACKAGE_SET_CHANGE.to_owned(), change.clone());
+        let (annotations, hub) = (object.annotations_mut(), self.ctx.fleet().hub.clone());
+        annotations
+            .retain(|key, _| ![keys::PACKAGE_SET_CHANGE, SEQUENCE, HUB].contains(&key.as_str()));
+        annotations.extend(hub.map(|hub| (HUB.to_owned(), hub)));
+        if let Some((change, sequence, wanted)) = put {
+            annotations.insert(keys::PACKAGE_SET_CHANGE.to_owned(), change.clone());
+            annotations.insert(SEQUENCE.to_owned(), sequence.to_string());
             object.data["spec"] = wanted.spec.clone();
         }
         let params = PostParams {
@@ -196,7 +200,7 @@ impl Session<'_> {
             None => api.create(&params, &object).await?,
         };
         let mut stored = MemberObject::new(key.kind, &stored);
-        if let Some((_, wanted)) = put {
+        if let Some((_, _, wanted)) = put {
             // What the member made of the spec counts as that spec, or a mutating webhook would cause endless writes.
             stored.digest.clone_from(&wanted.digest);
         }

@@ -6,7 +6,7 @@ use kube::ResourceExt;
 use kubepkg_api::v1::hub::{CLUSTER_FINALIZER, Key, ObjectKind, Objects, Set, Step, Wanted};
 use kubepkg_api::{condition, keys};
 
-use super::fleet::{Fleet, Link};
+use super::fleet::{Fleet, keeps_packages};
 
 #[derive(Debug, PartialEq)]
 pub(super) struct Write {
@@ -21,6 +21,7 @@ pub(super) enum Action {
     Put {
         set: String,
         change: String,
+        sequence: i64,
         wanted: Wanted,
     },
     HandOver {
@@ -34,21 +35,33 @@ pub(super) fn next(fleet: &Fleet, name: &str, postponed: &BTreeSet<Key>) -> Opti
     let member = fleet
         .members
         .get(name)
-        .filter(|member| !member.is_abandoned())?;
-    let (cluster, Link::Reachable(snapshot)) = (&member.cluster, &member.link) else {
+        .filter(|member| !fleet.is_abandoned(member))?;
+    let (cluster, snapshot) = (&member.cluster, fleet.reach(member).ok()?);
+    // The member's identity is stored before anything is written to it.
+    if member.seen_uid().is_some() && member.recorded_uid().is_none() {
         return None;
-    };
+    }
     cluster
         .finalizers()
         .iter()
         .find(|finalizer| *finalizer == CLUSTER_FINALIZER)?;
     let is_recorded = |set: &Set| set.recorded().any(|recorded| recorded == name);
     let mut active = fleet.sets.values().filter(|set| {
-        if set.selects(cluster) {
+        let is_due = if set.selects(cluster) {
             is_admitted(set, name, &snapshot.objects)
         } else {
-            is_recorded(set)
-        }
+            let mut removing = set
+                .object()
+                .status
+                .iter()
+                .flat_map(|status| &status.removing);
+            removing.any(|removed| removed == name) && !keeps_packages(set.object())
+        };
+        is_due
+            && set
+                .foreign(fleet.hub.as_deref(), &fleet.sets, &snapshot.objects)
+                .next()
+                .is_none()
     });
     active.find_map(|set| {
         let steps = set.steps(&fleet.sets, cluster, &snapshot.objects);
@@ -73,13 +86,18 @@ pub(super) fn next(fleet: &Fleet, name: &str, postponed: &BTreeSet<Key>) -> Opti
                             set: heir.to_owned(),
                         }
                     }
-                    Step::Delete if fleet.confirmed && (is_package || !packages_leaving) => {
+                    Step::Delete
+                        if fleet.confirmed
+                            && !fleet.is_letting_go
+                            && (is_package || !packages_leaving) =>
+                    {
                         Action::Delete
                     }
                     _ if is_put(step) && !(is_package && repositories_pending) => Action::Put {
                         set: set.name().to_owned(),
                         change: set.change().to_owned(),
-                        wanted: set.wanted().get(key)?.clone(),
+                        sequence: set.sequence(),
+                        wanted: set.wanted_on(key, cluster).ok()??.into_owned(),
                     },
                     _ => return None,
                 };

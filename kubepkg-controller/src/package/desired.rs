@@ -129,6 +129,11 @@ pub(super) fn is_requested(object: &impl ResourceExt, annotation: &str) -> bool 
         .is_some_and(|value| value == "true")
 }
 
+/// Whether the next revision may take over what exists.
+pub(super) fn is_adopting(package: &Package) -> bool {
+    is_requested(package, keys::ADOPT) && !is_requested(package, keys::ADOPTED)
+}
+
 /// One component of it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct DesiredComponent {
@@ -526,7 +531,7 @@ impl DesiredComponent {
             values: self.values.clone(),
             labels: self.labels.clone(),
             upgrade_crds: self.upgrade_crds,
-            adopt: is_requested(package, keys::ADOPT),
+            adopt: is_adopting(package),
             history: backend_history(package),
         }
     }

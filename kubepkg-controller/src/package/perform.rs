@@ -37,7 +37,8 @@ pub(super) async fn perform(ctx: &Context, s: &mut State, action: Action) -> Res
             write::metadata(ctx, s, json!({ "finalizers": s.package.finalizers() })).await?;
         }
         Action::EndAdoption => {
-            write::metadata(ctx, s, json!({ "annotations": { keys::ADOPT: null } })).await?;
+            let (key, value) = super::adoption::end(&s.package);
+            write::metadata(ctx, s, json!({ "annotations": { key: value } })).await?;
         }
         Action::AcceptRollback | Action::RefuseRollback(_) | Action::Lead(_) => {
             answer_rollback(ctx, s, &action).await?;

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use kube::ResourceExt;
-use kubepkg_api::v1::VolumePolicy;
+use kubepkg_api::v1::{ValuesKind, VolumePolicy};
 use kubepkg_api::{CrdPolicy, keys};
 use kubepkg_backend::{ImageRules, Placement, Rollout};
 
-use super::desired::{Plan, is_requested, patches};
+use super::desired::{Plan, is_adopting, is_requested, patches};
 use super::relations::{Graph, names, neighbours};
 use super::revision::{RecordedComponent, Revision};
 use super::state::State;
@@ -85,7 +85,7 @@ pub(super) fn current(s: &State, graph: &Graph) -> Rollout {
     rollout.moving = names(related.iter().copied().filter(|node| node.is_moving()));
     rollout.related = names(related);
     rollout.keep_volumes = keeps_volumes(s);
-    let adopting = is_requested(&s.package, keys::ADOPT);
+    let adopting = is_adopting(&s.package);
     if s.package.metadata.deletion_timestamp.is_some() {
         rollout.removal = true;
         rollout
@@ -151,6 +151,13 @@ pub(super) fn writing(
             .get(component)
             .and_then(|install| install.wait_strategy);
         rollout.optional_values = plan.inputs.platform_only_keys(component, &s.package);
+        let own = s.package.spec.components.get(component);
+        rollout.has_secret_values = !plan.inputs.platform_values.is_empty()
+            || own.is_some_and(|own| {
+                own.values_from
+                    .iter()
+                    .any(|from| from.kind == ValuesKind::Secret)
+            });
         rollout.images = ImageRules::new(plan.inputs.images.clone(), plan.source.images.clone());
         rollout.patches = patches(&s.package, component).to_vec();
     }

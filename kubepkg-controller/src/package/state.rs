@@ -339,7 +339,13 @@ impl State {
                 .package
                 .finalizers_mut()
                 .retain(|f| f != keys::CLEANUP_FINALIZER),
-            Action::EndAdoption => drop(self.package.annotations_mut().remove(keys::ADOPT)),
+            Action::EndAdoption => {
+                let (key, value) = super::adoption::end(&self.package);
+                self.package.annotations_mut().remove(key);
+                self.package
+                    .annotations_mut()
+                    .extend(value.map(|value| (key.to_owned(), value.to_owned())));
+            }
             Action::AcceptRollback | Action::RefuseRollback(_) => {
                 self.package.annotations_mut().remove(keys::ROLLBACK_TO);
             }

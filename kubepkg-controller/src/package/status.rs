@@ -71,6 +71,11 @@ pub(super) fn status_of(s: &State, verdict: &Verdict) -> PackageStatus {
         .or(running.map(|r| r.version.as_str()))
         .unwrap_or_default()
         .clone_into(&mut wanted.version);
+    let provenance = running.and_then(|r| r.record.provenance.as_ref());
+    let published = provenance.filter(|provenance| !provenance.repository.is_empty());
+    wanted.digest = published
+        .map(|provenance| provenance.digest.clone())
+        .unwrap_or_default();
     wanted.variant = running.map(|r| r.variant.clone()).unwrap_or_default();
     wanted.current_revision = running.map_or(0, |r| signed(r.number));
     wanted.retained_volumes = running

@@ -13,6 +13,7 @@ use kubepkg_api::{ApiGroup, chain};
 use kubepkg_repo::Loader;
 use serde::de::DeserializeOwned;
 
+use super::demand::Demand;
 use crate::package::Selections;
 
 /// Receives the state of each Repository, for metrics.
@@ -46,6 +47,7 @@ pub struct Context {
     pub(super) loader: Loader,
     pub(super) selections: Selections,
     pub(super) observer: Option<Arc<dyn Observer>>,
+    pub(super) demand: Arc<Demand>,
 }
 
 impl Context {
@@ -58,6 +60,7 @@ impl Context {
             loader,
             selections,
             observer: None,
+            demand: Arc::default(),
             now: Arc::new(Timestamp::now),
         }
     }

@@ -15,6 +15,8 @@ use super::context::Context;
 use super::state::State;
 
 const MIN_WAIT: Duration = Duration::from_secs(1);
+/// The shortest time between a refresh and one that a missing version causes.
+const DEMAND_GAP: Duration = Duration::from_secs(5);
 const RETRY: Duration = Duration::from_mins(1);
 const MAX_RETRY_AFTER: Duration = Duration::from_hours(1);
 
@@ -37,7 +39,17 @@ pub(super) async fn run(context: Context, state: Sender<State>, name: String) {
                 backoff
             }
         };
-        tokio::time::sleep(wait).await;
+        let answered = state
+            .borrow()
+            .subscriptions
+            .get(&name)
+            .and_then(|own| own.answered);
+        let demanded = async {
+            tokio::time::sleep(DEMAND_GAP).await;
+            context.demand.exceeds(answered.unwrap_or(u64::MAX)).await;
+        };
+        // Either way, it is time for the next refresh.
+        let _ = tokio::time::timeout(wait, demanded).await;
     }
 }
 
@@ -46,7 +58,7 @@ async fn refresh(
     state: &Sender<State>,
     name: &str,
 ) -> Result<Duration, kube::Error> {
-    let api = context.api::<Repository>();
+    let (api, demand) = (context.api::<Repository>(), context.demand.count());
     // Not from the cache: a stale status would permit a rollback.
     let mut repository = api.get(name).await?;
     let before = repository.status.clone();
@@ -80,6 +92,7 @@ async fn refresh(
     }
     let now = (context.now)();
     let wait = conclude(&mut repository, result.as_ref(), now);
+    let answered = result.is_ok().then_some(demand);
     let usable = result
         .ok()
         .or_else(|| previous.filter(|old| old.is_trusted_by(&repository, now)));
@@ -97,7 +110,11 @@ async fn refresh(
         state
             .subscriptions
             .get_mut(name)
-            .is_some_and(|subscription| subscription.finish(usable))
+            .is_some_and(|subscription| {
+                let was_awaited =
+                    std::mem::replace(&mut subscription.answered, answered) != answered;
+                subscription.finish(usable) || was_awaited
+            })
     });
     if let (Some(observer), Some(status)) = (&context.observer, &repository.status) {
         observer.refreshed(name, status);

@@ -1,7 +1,7 @@
 //! Keeps a snapshot of the cluster, writes the PackageSources that `decide` asks for, and reports each result to the
 //! Package controller.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures::stream::BoxStream;
@@ -48,6 +48,8 @@ struct Selector<'a> {
     state: State,
     catalog: Catalog,
     discovered: Option<Instant>,
+    /// For each Package that no index has a version for: its generation, and the demand for a refresh that it made.
+    demands: BTreeMap<String, (Option<i64>, u64)>,
 }
 
 pub(super) async fn run(context: &Context, mut states: Receiver<State>) {
@@ -60,6 +62,7 @@ pub(super) async fn run(context: &Context, mut states: Receiver<State>) {
         state: State::default(),
         catalog: Catalog::default(),
         discovered: None,
+        demands: BTreeMap::new(),
     };
     let mut again = None;
     loop {
@@ -219,6 +222,7 @@ impl Selector<'_> {
             }
             decisions = self.decisions().0;
         }
+        self.demand_refresh(&mut decisions);
         // All moves are announced before the first is written, so that none starts before the others are known.
         let (writes, others): (Vec<_>, Vec<_>) = decisions
             .into_iter()
@@ -256,6 +260,33 @@ impl Selector<'_> {
             tokio::time::sleep(rest).await;
         }
         again
+    }
+
+    /// Has the indexes refreshed once for each request that they cannot meet, since it may be for a new release. An
+    /// installed package waits for that instead of being reported as stalled.
+    fn demand_refresh(&mut self, decisions: &mut [(String, Decision)]) {
+        let mut earlier = std::mem::take(&mut self.demands);
+        for (name, decision) in decisions {
+            let (Selection::Unavailable(_), Some(package)) =
+                (&decision.selection, self.view.packages.get(name))
+            else {
+                continue;
+            };
+            let generation = package.metadata.generation;
+            let known = earlier
+                .remove(name)
+                .filter(|(known, _)| *known == generation);
+            let demand = known.map_or_else(|| self.context.demand.raise(), |(_, demand)| demand);
+            self.demands.insert(name.clone(), (generation, demand));
+            let mut answered = self
+                .state
+                .subscriptions
+                .values()
+                .filter_map(|own| own.answered);
+            if self.view.sources.contains_key(name) && answered.any(|answered| answered < demand) {
+                decision.selection = Selection::Loading;
+            }
+        }
     }
 
     /// The decision for each Package, and whether one depends on the served APIs.

@@ -21,6 +21,8 @@ pub(super) struct Subscription {
     /// The status records an accepted index, possibly from before a restart.
     pub(super) established: bool,
     pub(super) accepted: Option<Accepted>,
+    /// The demand that the last refresh has answered; `None` if it failed, and is not repeated early.
+    pub(super) answered: Option<u64>,
 }
 
 impl State {

@@ -84,7 +84,7 @@ async fn sample(hub: &mut Child) -> Outcome<[f64; 3]> {
 }
 
 async fn measure(members: u32) -> Outcome {
-    let hub = server().await?;
+    let hub = server(0).await?;
     let mut listeners = vec![hub.listen()?];
     let mut child = Command::new(env::current_exe()?)
         .env(KUBECONFIG, listeners[0].kubeconfig())
@@ -102,7 +102,7 @@ async fn measure(members: u32) -> Outcome {
     set(0, "NoClusters").await?;
     let empty = sample(&mut child).await?;
     for index in 0..members {
-        let member = server().await?;
+        let member = server(u64::from(index) + 1).await?;
         let listener = member.listen()?;
         register(
             &hub,

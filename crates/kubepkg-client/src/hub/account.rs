@@ -19,8 +19,8 @@ const MANAGED_BY: &str = "app.kubernetes.io/managed-by";
 const MANAGER: &str = "kubepkg";
 const TOKEN_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// Creates an account that can manage Packages and Repositories and list PackageSources, which planning needs.
-/// Returns its name and token.
+/// Creates an account that can manage Packages and Repositories, list PackageSources, which planning needs, and
+/// identify the cluster. Returns its name and token.
 pub(super) async fn create(
     member: Client,
     group: &ApiGroup,
@@ -42,6 +42,11 @@ pub(super) async fn create(
         "apiGroups": [group.as_str()],
         "resources": ["packagesources"],
         "verbs": ["list"],
+    }, {
+        "apiGroups": [""],
+        "resources": ["namespaces"],
+        "resourceNames": ["kube-system"],
+        "verbs": ["get"],
     }]});
     apply(&Api::<ClusterRole>::all(member.clone()), &name, role).await?;
     let binding = json!({

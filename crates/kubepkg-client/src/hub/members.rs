@@ -1,4 +1,4 @@
-//! Registers a member with a hub, and removes it.
+//! Registers a member with a hub and removes it, and controls the rollout of a set.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,8 +8,8 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::api::{DeleteParams, ListParams, Patch};
 use kube::runtime::wait::{await_condition, conditions};
 use kube::{Api, ResourceExt};
-use kubepkg_api::v1::Cluster as Member;
-use kubepkg_api::v1::hub::{KEEP_PACKAGES, Set};
+use kubepkg_api::v1::hub::{KEEP_PACKAGES, PAUSED, Set, TAKE_OVER};
+use kubepkg_api::v1::{Cluster as Member, PackageSet};
 use kubepkg_api::{ClusterSpec, DEFAULT_KUBECONFIG_KEY, Kind, SecretKeyRef};
 use serde_json::json;
 
@@ -172,6 +172,28 @@ pub async fn sets_on(hub: &Cluster, member: &str) -> Result<Vec<String>, HubErro
         .filter(|set| set.recorded().any(|name| name == member))
         .map(|set| set.name().to_owned())
         .collect())
+}
+
+/// Pauses the rollout of a set, or ends that pause.
+///
+/// # Errors
+/// There is no such set, or the request fails.
+pub async fn pause(hub: &Cluster, set: &str, is_paused: bool) -> Result<(), HubError> {
+    let patch = json!({ "metadata": { "annotations": { PAUSED: is_paused.then_some("true") } } });
+    hub.change::<PackageSet>(set, &Patch::Merge(patch), false)
+        .await?;
+    Ok(())
+}
+
+/// Lets a set overwrite what another hub, a set that is gone or a later change has written to its members so far.
+///
+/// # Errors
+/// There is no such set, or the request fails.
+pub async fn take_over(hub: &Cluster, set: &str) -> Result<(), HubError> {
+    let now = jiff::Timestamp::now().to_string();
+    hub.annotate::<PackageSet>(set, TAKE_OVER, &now, false)
+        .await?;
+    Ok(())
 }
 
 fn secret_name(cluster: &str) -> String {

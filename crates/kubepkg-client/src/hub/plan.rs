@@ -140,6 +140,21 @@ pub async fn plan(hub: &Cluster, loader: &Loader, file: &Path) -> Result<Vec<Set
                 .await;
             plan.missing = [selection.warnings, selection.missing].concat();
         }
+        let has_canary = |member: &Member| set.selects(member) && set.is_canary(member);
+        if set
+            .object()
+            .spec
+            .rollout
+            .as_ref()
+            .is_some_and(|rollout| rollout.canary.is_some())
+            && !members.iter().any(has_canary)
+        {
+            for cluster in &mut plan.clusters {
+                cluster
+                    .warnings
+                    .push("no selected cluster is a canary, which holds every change".to_owned());
+            }
+        }
         plan.clusters.sort_by_key(|cluster| !cluster.canary);
         plans.push(plan);
     }
@@ -173,7 +188,7 @@ async fn plan_cluster(
                 step,
                 other.wanted().get(key).filter(|_| other.selects(member)),
             ) {
-                (Step::Conflict(_) | Step::HandOver(_), _) => None,
+                (Step::Conflict(_) | Step::Unset(_) | Step::HandOver(_), _) => None,
                 (_, Some(wanted)) => after.specs.insert(key.clone(), wanted.spec.clone()),
                 (_, None) => after.specs.remove(key),
             };
@@ -223,6 +238,10 @@ fn describe(
         Step::Terminating => ("wait", "being removed".to_owned()),
         Step::Conflict(None) => ("conflict", "made by hand; left alone".to_owned()),
         Step::Conflict(Some(owner)) => ("conflict", format!("managed by set {owner}; left alone")),
+        Step::Unset(variable) => (
+            "conflict",
+            format!("${{cluster.{variable}}} has no value; left alone"),
+        ),
         _ => ("keep", versions),
     };
     ObjectPlan {

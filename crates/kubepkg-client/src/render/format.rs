@@ -81,6 +81,10 @@ impl Format {
                     .map(|(_, loss)| format!("{name}: {loss}")),
             );
         }
+        if !(argo || helmfile || units.is_empty()) {
+            warnings
+                .push("the HelmReleases need Flux 2.9 (helm-controller 1.6) or later".to_owned());
+        }
         if argo && units.iter().any(|unit| unit.release.plain_http) {
             warnings.push("plain HTTP must be enabled in Argo CD's repository settings".to_owned());
         }

@@ -45,8 +45,8 @@ pub(crate) struct Arguments {
     /// Contact no registry, and select charts by version instead of digest
     #[arg(long)]
     no_pin: bool,
-    /// Secret in each release namespace with which Flux logs in to chart repositories
-    #[arg(long, value_name = "NAME")]
+    /// Secrets in each release namespace with which Flux logs in to chart repositories; without a host, to all of them
+    #[arg(long, value_name = "[HOST=]NAME[,...]")]
     flux_source_secret: Option<String>,
     /// Namespace of the Applications
     #[arg(long, value_name = "NAME", default_value = "argocd")]

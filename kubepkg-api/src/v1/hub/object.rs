@@ -83,6 +83,16 @@ pub struct MemberObject {
     pub owner: Option<String>,
     /// The change it carries.
     pub change: Option<String>,
+    /// The number of that change; 0 if it has none.
+    pub sequence: i64,
+    /// The hub that wrote it.
+    pub hub: Option<String>,
+    /// The digest that its `spec.digest` pins.
+    pub pin: String,
+    /// The digest of the source that it runs, if that came from a repository.
+    pub source: String,
+    /// Whether one of its workloads lacks pods.
+    pub unhealthy: bool,
     /// Digest of its spec.
     pub digest: Option<Digest>,
     /// Its UID and generation, which change together with the spec.
@@ -114,10 +124,25 @@ impl MemberObject {
         let failed = ready.is_some_and(|ready| {
             matches!(
                 ready.reason.parse(),
-                Ok(PackageReason::UpgradeFailed | PackageReason::UpgradeRolledBack)
+                Ok(PackageReason::UpgradeFailed
+                    | PackageReason::UpgradeRolledBack
+                    | PackageReason::RolledBack
+                    | PackageReason::RollbackFailed)
             )
         });
+        let annotation = |key| object.annotations().get(key);
+        let healthy = condition::find(&status.conditions, keys::HEALTHY);
         Self {
+            sequence: annotation(super::SEQUENCE)
+                .and_then(|text| text.parse().ok())
+                .unwrap_or_default(),
+            hub: annotation(super::HUB).cloned(),
+            pin: object.data["spec"]["digest"]
+                .as_str()
+                .unwrap_or_default()
+                .to_owned(),
+            source: status.digest.clone(),
+            unhealthy: healthy.is_some_and(|healthy| healthy.status == "False"),
             owner: object.labels().get(keys::PACKAGE_SET_LABEL).cloned(),
             change: object.annotations().get(keys::PACKAGE_SET_CHANGE).cloned(),
             digest: kind.digest(object.data.get("spec").unwrap_or(&json!({}))),

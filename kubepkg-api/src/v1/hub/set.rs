@@ -1,6 +1,6 @@
 //! A PackageSet, compared with the objects of a member.
 
-use std::borrow::Borrow;
+use std::borrow::{Borrow, Cow};
 use std::collections::BTreeMap;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
@@ -9,6 +9,7 @@ use kube::core::{Selector, SelectorExt};
 use serde_json::{Value, json};
 
 use super::object::{Key, MemberObject, ObjectKind, Objects};
+use super::variables;
 use crate::Digest;
 use crate::v1::{Cluster, PackageSet};
 
@@ -50,6 +51,8 @@ pub enum Step<'a> {
     Terminating,
     /// Leave it alone: it belongs to this other set, or was made by hand.
     Conflict(Option<&'a str>),
+    /// Leave it alone: its values name this property of the cluster, which is not set.
+    Unset(&'a str),
 }
 
 /// A PackageSet with its selectors parsed and its objects indexed.
@@ -128,6 +131,85 @@ impl Set {
         &self.wanted
     }
 
+    /// An object as the set wants it on one cluster: with that cluster's values, and unless the cluster is a canary,
+    /// pinned to the source that the canaries have passed. `None` if the set does not want it.
+    ///
+    /// # Errors
+    /// A variable that has no value on this cluster.
+    pub fn wanted_on(&self, key: &Key, cluster: &Cluster) -> Result<Option<Cow<'_, Wanted>>, &str> {
+        let Some(wanted) = self.wanted.get(key) else {
+            return Ok(None);
+        };
+        let status = self
+            .object
+            .status
+            .as_ref()
+            .filter(|status| status.change == self.change);
+        let approved = status
+            .and_then(|status| status.approved.get(&key.name))
+            .filter(|_| {
+                key.kind == ObjectKind::Package
+                    && wanted.spec["digest"].is_null()
+                    && !self.is_canary(cluster)
+            });
+        let components = wanted.spec["components"].as_object().into_iter().flatten();
+        let mut varying = components
+            .filter(|(_, own)| variables::occur_in(&own["values"]))
+            .peekable();
+        if approved.is_none() && varying.peek().is_none() {
+            return Ok(Some(Cow::Borrowed(wanted)));
+        }
+        let mut spec = wanted.spec.clone();
+        for (name, own) in varying {
+            spec["components"][name]["values"] = variables::substitute(&own["values"], cluster)?;
+        }
+        if let Some(digest) = approved {
+            spec["digest"] = digest.as_str().into();
+        }
+        let digest = key.kind.digest(&spec);
+        Ok(Some(Cow::Owned(Wanted { spec, digest })))
+    }
+
+    /// The number of its current change.
+    pub fn sequence(&self) -> i64 {
+        self.object
+            .status
+            .as_ref()
+            .map_or(0, |status| status.sequence)
+    }
+
+    /// The objects of a member that the set would change although this hub, as it is now, did not write them: another
+    /// hub did, a set that is gone, or a later change. `hub` is this hub's identity.
+    pub fn foreign<'a>(
+        &'a self,
+        hub: Option<&'a str>,
+        sets: &'a Sets,
+        objects: &'a Objects,
+    ) -> impl Iterator<Item = (&'a Key, &'a MemberObject)> {
+        let taken_over_at = self
+            .object
+            .status
+            .as_ref()
+            .map_or(0, |status| status.taken_over_at);
+        objects.iter().filter(move |(key, object)| {
+            let Some(owner) = object
+                .owner
+                .as_deref()
+                .filter(|owner| *owner == self.name() || self.wanted.contains_key(key))
+            else {
+                return false;
+            };
+            let is_of_others = object.hub.as_deref().is_some_and(|writer| {
+                hub.is_some_and(|hub| hub != writer) || !sets.contains_key(owner)
+            });
+            if is_of_others {
+                object.sequence >= taken_over_at
+            } else {
+                owner == self.name() && object.sequence > self.sequence()
+            }
+        })
+    }
+
     /// Why the set is invalid. An invalid set keeps what it has and changes nothing until it is fixed or deleted.
     pub fn problem(&self) -> Option<&str> {
         self.selectors
@@ -176,6 +258,7 @@ impl Set {
         !object.terminating
             && object.owner.as_deref() == Some(self.name())
             && object.change.as_deref() == Some(self.change())
+            && object.sequence == self.sequence()
     }
 
     /// The step for each object that the set wants or owns on a cluster. `sets` includes this set.
@@ -206,32 +289,48 @@ impl Set {
                 .map(Borrow::<Set>::borrow)
                 .is_some_and(|set| set.problem().is_some() || wants(set, key))
         };
-        let wanted = self
-            .wanted
-            .iter()
-            .filter(|_| selected)
-            .map(|(key, wanted)| {
-                let Some(object) = objects.get(key) else {
-                    let rival =
-                        oldest(sets, |set| wants(set, key)).filter(|first| *first != self.name());
-                    return (
-                        key,
-                        rival.map_or(Step::Create, |rival| Step::Conflict(Some(rival))),
-                    );
+        let wanted = self.wanted.keys().filter(|_| selected).map(|key| {
+            let digest = match self.wanted_on(key, cluster) {
+                Ok(wanted) => wanted.and_then(|wanted| wanted.digest.clone()),
+                Err(variable) => return (key, Step::Unset(variable)),
+            };
+            // Sets share a Repository that they list alike.
+            let is_shared = |other: Option<&Digest>| {
+                key.kind == ObjectKind::Repository && other == digest.as_ref()
+            };
+            let Some(object) = objects.get(key) else {
+                let differs = |set: &Set| {
+                    set.name() == self.name()
+                        || !is_shared(
+                            set.wanted
+                                .get(key)
+                                .and_then(|wanted| wanted.digest.as_ref()),
+                        )
                 };
-                let step = match object.owner.as_deref() {
-                    None => Step::Conflict(None),
-                    _ if object.terminating => Step::Terminating,
-                    Some(owner) if owner != self.name() && keeps(owner, key) => {
+                let rival = oldest(sets, |set| wants(set, key) && differs(set))
+                    .filter(|first| *first != self.name());
+                return (
+                    key,
+                    rival.map_or(Step::Create, |rival| Step::Conflict(Some(rival))),
+                );
+            };
+            let step = match object.owner.as_deref() {
+                None => Step::Conflict(None),
+                _ if object.terminating => Step::Terminating,
+                Some(owner) if owner != self.name() && keeps(owner, key) => {
+                    if is_shared(object.digest.as_ref()) {
+                        Step::Keep
+                    } else {
                         Step::Conflict(Some(owner))
                     }
-                    Some(owner) if owner != self.name() => Step::TakeOver(owner),
-                    _ if object.digest != wanted.digest => Step::Update,
-                    _ if self.has_marked(object) => Step::Keep,
-                    _ => Step::Mark,
-                };
-                (key, step)
-            });
+                }
+                Some(owner) if owner != self.name() => Step::TakeOver(owner),
+                _ if object.digest != digest => Step::Update,
+                _ if self.has_marked(object) => Step::Keep,
+                _ => Step::Mark,
+            };
+            (key, step)
+        });
         let owned = objects
             .iter()
             .rev()

@@ -8,7 +8,7 @@ use kubepkg_api::{CrdPolicy, PackageReason, keys};
 use kubepkg_backend::{Feature, Phase, Placement, UpgradeCrds};
 use serde_json::{Value, json};
 
-use crate::package::desired::{Plan, is_requested};
+use crate::package::desired::{Plan, is_adopting, is_requested};
 use crate::package::relations::{Graph, Link, ownership};
 use crate::package::report::Settled;
 use crate::package::revision::{NewRevision, RecordedComponent};
@@ -104,7 +104,7 @@ fn is_rendered_by(s: &State, package: &str, crd: &Crd) -> Flow<bool> {
 }
 
 fn is_adoptable(s: &State, graph: &Graph, crd: &Crd) -> Flow<bool> {
-    if crd.annotations().contains_key(RELEASED_BY) || is_requested(&s.package, keys::ADOPT) {
+    if crd.annotations().contains_key(RELEASED_BY) || is_adopting(&s.package) {
         return Ok(true);
     }
     // A package installed it, and its revision ended before the CRD was annotated.
@@ -312,8 +312,7 @@ pub(super) fn check_upgrade(
         .map(|crd| crd.name_any())
         .collect();
     // A plain first install cannot overwrite a CRD, so it is not rendered twice.
-    let may_overwrite =
-        !taken.is_empty() || s.latest().is_some() || is_requested(&s.package, keys::ADOPT);
+    let may_overwrite = !taken.is_empty() || s.latest().is_some() || is_adopting(&s.package);
     let components = plan.desired.components.iter().zip(&new.components);
     let changed = components.filter(|(wanted, recorded)| {
         changes(s, recorded) && (may_overwrite || wanted.upgrade_crds == UpgradeCrds::CreateReplace)

@@ -6,11 +6,11 @@
 
 use std::collections::BTreeSet;
 
-use kubepkg_api::{Phase, keys};
+use kubepkg_api::Phase;
 
 use super::wanted::{Change, Wanted};
 use super::{hooks, operations, readiness, restore};
-use crate::package::desired::{Plan, is_requested};
+use crate::package::desired::{Plan, is_adopting};
 use crate::package::relations::Graph;
 use crate::package::revision::RecordedComponent;
 use crate::package::rollout;
@@ -60,7 +60,7 @@ pub(super) fn finish(s: &State, graph: &Graph, wanted: &Wanted<'_>) -> Flow {
     // Last, so that the wanted releases have taken their objects over.
     operations::drop_releases(s, graph, &s.left_by(since..number, Some(revision)), &during)?;
     operations::note_leftovers(revision, operations::prune(s, graph, PruneStage::Last)?)?;
-    let has_adopted = revision.restored_from.is_none() && is_requested(&s.package, keys::ADOPT);
+    let has_adopted = revision.restored_from.is_none() && is_adopting(&s.package);
     first(has_adopted.then_some(Action::EndAdoption))?;
     Err(Action::phase(number, Phase::Applied, message).into())
 }

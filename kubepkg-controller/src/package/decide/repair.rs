@@ -9,24 +9,44 @@ use kubepkg_backend::Record;
 use serde_json::json;
 
 use super::operations;
-use crate::package::desired::{digest, is_requested};
+use crate::package::desired::{digest, is_adopting, is_requested};
 use crate::package::gates;
 use crate::package::revision::{RecordedComponent, Revision};
 use crate::package::state::State;
 use crate::package::step::{Action, Basis, Flow, Question, first};
 use crate::package::stored::{Stored, note};
 
-/// Refuses a package that another backend installed. This one would duplicate or orphan its releases.
-pub(super) fn same_backend(s: &State) -> Flow {
+/// The backend of the newest revision, unless it is the operator's.
+pub(super) fn other_backend(s: &State) -> Option<&str> {
     let running = s.operator.backend.as_str();
     // Revisions without the note are older than these backends.
     let implied = matches!(running, "flux" | "argo" | "werf").then_some("helm");
-    let used = s
-        .latest()
-        .and_then(|latest| latest.note(note::BACKEND).or(implied));
-    first(used.filter(|used| *used != running).map(|used| {
+    let used = s.latest()?.note(note::BACKEND).or(implied);
+    used.filter(|used| *used != running)
+}
+
+/// Refuses a package that another backend installed, unless this one adopts it. It would duplicate or orphan its releases.
+pub(super) fn same_backend(s: &State) -> Flow {
+    let (Some(used), running) = (other_backend(s), s.operator.backend.as_str()) else {
+        return Ok(());
+    };
+    let can_move = !s.is_deleted()
+        && matches!(
+            (used, running),
+            ("helm" | "werf", "helm" | "werf" | "flux") | ("helm", "argo")
+        );
+    let other_way = if can_move {
+        format!(
+            ", or move it with the annotation {}=true and no {}",
+            keys::ADOPT,
+            keys::ADOPTED
+        )
+    } else {
+        String::new()
+    };
+    first((!(can_move && is_adopting(&s.package))).then(|| {
         gates::invalid(format!(
-            "installed by the {used} backend, but the operator runs with --backend {running}; restart it with --backend {used}"
+            "installed by the {used} backend, but the operator runs with --backend {running}; restart it with --backend {used}{other_way}"
         ))
     }))
 }
@@ -47,7 +67,9 @@ pub(super) fn records(s: &State) -> Flow {
         .iter()
         .find(|r| r.phase == Phase::Failed && r.note(note::FAILURE).is_none());
     first(unnoted.map(|r| Action::note(r.number, note::FAILURE, Some(r.message.clone()))))?;
-    first(is_adoption_stale(s).then_some(Action::EndAdoption))?;
+    let is_withdrawn = is_requested(&s.package, keys::ADOPTED)
+        && !s.package.annotations().contains_key(keys::ADOPT);
+    first((is_withdrawn || is_adoption_stale(s)).then_some(Action::EndAdoption))?;
     first(missing_hold(s))
 }
 
@@ -86,7 +108,7 @@ pub(super) fn is_adoption_stale(s: &State) -> bool {
             && r.restored_from.is_none()
             && r.finished_at >= set_at
     };
-    set_at.is_some() && is_requested(&s.package, keys::ADOPT) && s.revisions.iter().any(has_served)
+    set_at.is_some() && is_adopting(&s.package) && s.revisions.iter().any(has_served)
 }
 
 /// Writes the status of a revision that was restored without one.

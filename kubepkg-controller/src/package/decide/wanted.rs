@@ -11,7 +11,7 @@ use kubepkg_backend::Phase as ReleasePhase;
 use kubepkg_plan::{Hold, Record, Terms};
 
 use super::admission::{self, Blocked};
-use super::crds;
+use super::{crds, repair};
 use crate::package::desired::Plan;
 use crate::package::relations::{Graph, Node, neighbours};
 use crate::package::report::Settled;
@@ -126,6 +126,7 @@ fn compare<'a>(s: &'a State, graph: &Graph, basis: Basis, hold: Option<&Hold>) -
         latest.desired_digest == plan.desired.digest
             && latest.phase != Phase::Superseded
             && latest.record.hold.as_ref() == hold
+            && repair::other_backend(s).is_none()
     };
     if let Some(latest) = s.latest().filter(is_current) {
         keep_provenance(s, latest, plan)?;
@@ -152,7 +153,10 @@ fn is_being_selected(s: &State) -> bool {
 
 /// Whether a draft would apply what the newest revision has applied or is applying: another timeout, for example.
 fn applies_nothing_new(s: &State, latest: &Stored, plan: &Plan, draft: &Draft) -> Flow<bool> {
-    if latest.restored_from.is_some() || !latest.is_same_state(&draft.revision) {
+    if latest.restored_from.is_some()
+        || !latest.is_same_state(&draft.revision)
+        || repair::other_backend(s).is_some()
+    {
         return Ok(false);
     }
     if latest.is_in_flight() {

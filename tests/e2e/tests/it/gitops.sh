@@ -40,9 +40,10 @@ flux_status() {
 argo_status() {
   source=$(kubectl get applications -l kubepkg.dev/revision=$1 -o 'jsonpath={.items[0].spec.source}') || return
   revision=$(kubectl get applications -o 'jsonpath={.items[0].spec.source.targetRevision}')
-  [ $2 = good ] && health=Healthy || health=Degraded
+  [ $2 = good ] && phase=Succeeded || phase=Failed
   kubectl patch "$(kubectl get applications -o name)" --type merge -p "metadata: {finalizers: null}
-status: {health: {status: $health}, sync: {status: Synced, revision: '$revision', comparedTo: {source: $source}}}"
+operation: null
+status: {health: {status: Healthy}, operationState: {phase: $phase, syncResult: {source: $source}}, sync: {status: Synced, revision: '$revision', comparedTo: {source: $source}}}"
 }
 
 want() {
@@ -62,7 +63,6 @@ life() {
   refuses 'cannot preview' plan shop --diff
   sed 's/^  version: 1.0.0/  version: 2.0.0/' source.yaml | kubepkg plan -f - | grep -F "the $1 backend cannot roll back"
   kubectl patch package shop --type merge -p 'spec: {components: {web: {valuesFrom: [{kind: Secret, name: login}]}}}'
-  eventually reports 'would copy the Secret'
 }
 
 remove() {
@@ -94,10 +94,30 @@ crd HelmRelease helmreleases helm.toolkit.fluxcd.io v2 'status: {}'
 crd OCIRepository ocirepositories source.toolkit.fluxcd.io v1 'status: {}'
 crd Application applications argoproj.io v1alpha1 ''
 eventually kubectl get helmreleases,ocirepositories,applications
+kubectl create secret generic login --from-literal 'values.yaml=token: made-up'
 life flux
+eventually flux_status 4 good; eventually reports 'succeeded, revision 4'
 test "$(kubectl get helmrelease web -o 'jsonpath={.spec.waitStrategy.name}')" = legacy
+[[ $(kubectl get helmrelease web -o yaml) != *made-up* ]]
+kubectl get secret "$(kubectl get helmrelease web -o 'jsonpath={.spec.valuesFrom[0].name}')" -o 'jsonpath={.data.values\.yaml}' | base64 -d | grep made-up
 
 start argo; eventually reports 'installed by the flux backend'
 start flux; remove
 kubectl delete packagerevisions --all
-start argo; life argo; remove
+[[ $(kubectl get secrets -o name) != *kubepkg.values* ]]
+start argo; life argo; eventually reports 'would copy the Secret'; remove
+
+# Helm installs the package, and Flux takes it over once; the annotation stays in the manifest.
+stop; kubepkg-operator --kubeconfig "$KUBECONFIG" --plain-http --cache-dir cache --metrics-bind-address 0 --health-probe-bind-address 0 > operator.log 2>&1 &
+operator=$!
+want first; eventually reports 'succeeded, revision'
+start flux; eventually reports 'or move it with the annotation'
+kubectl apply --server-side --field-manager git -f - <<< '{"apiVersion": "kubepkg.dev/v1", "kind": "Package", "metadata": {"name": "shop", "annotations": {"kubepkg.dev/adopt": "true"}}}'
+eventually kubectl get helmrelease web
+eventually flux_status "$(kubectl get helmrelease web -o 'jsonpath={.metadata.labels.kubepkg\.dev/revision}')" good
+kubectl wait package/shop --for='jsonpath={.metadata.annotations.kubepkg\.dev/adopted}=true' --timeout 2m
+test "$(kubectl get package shop -o 'jsonpath={.metadata.annotations.kubepkg\.dev/adopt}')" = true
+
+# A new namespace is created.
+sed 's/name: shop/name: other/; s/namespace: default/namespace: fresh/' source.yaml | kubepkg install -f - --plain-http --yes
+eventually kubectl -n fresh get helmrelease web

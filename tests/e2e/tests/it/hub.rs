@@ -69,6 +69,11 @@ async fn a_fleet_rolls_out_pauses_resumes_hands_over_and_cleans_up()
     expect(&guide, WEB_ON_EDGE_1, &["generation 1: 1.0.0"]);
     check_plans(&guide);
     check_credentials(&guide);
+    expect(
+        &guide,
+        "export KUBECONFIG=$EDGE_1; ! kubepkg remove web --yes && ! kubepkg install web@1.1.0 --yes --plain-http",
+        &["web is managed by PackageSet base"],
+    );
 
     // The canary's pods are held, so that the member can be seen waiting for it.
     let held = guide.planes()[1].pods().hold("web", "")?;
@@ -80,13 +85,14 @@ async fn a_fleet_rolls_out_pauses_resumes_hands_over_and_cleans_up()
     );
     expect(&guide, WEB_ON_EDGE_1, &["generation 1: 1.0.0"]);
     drop(held);
-    run_until("sed 's/name", &[]);
+    run_until("sed 's/name", &["set base paused"]);
     let before = expect(&guide, WEB_ON_EDGE_1, &["generation 2: 1.1.0 1.0.0"]);
 
     run_until("kubectl delete", &[]);
     assert_eq!(
         expect(&guide, WEB_ON_EDGE_1, &[]),
-        before,
+        // A set without a canary pins no digest.
+        before.replace("generation 2", "generation 3"),
         "the hand-over changed the package"
     );
 

@@ -217,7 +217,7 @@ fn promtool_accepts_the_alerts() -> Result<(), Error> {
         .env("CHART", CHART)
         .shell(script)?;
     assert!(
-        output.contains("> 172800") && output.contains("9 rules found"),
+        output.contains("> 172800") && output.contains("12 rules found"),
         "{output}"
     );
     Ok(())

@@ -101,7 +101,7 @@ impl Seen {
         begun
             .entry(member)
             .or_default()
-            .extend(is_ready.then_some(name));
+            .extend((is_ready && PACKAGES.contains(&name.as_str())).then_some(name));
         let is_done = |ready: &BTreeSet<String>| ready.len() == PACKAGES.len();
         if member != CANARY && !begun.get(CANARY).is_some_and(is_done) {
             self.broken.push(format!(

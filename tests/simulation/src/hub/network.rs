@@ -39,12 +39,12 @@ impl Network {
         partition: Option<(usize, &'static str)>,
     ) -> Outcome<Self> {
         let (hub, hub_faults, mut members) = (
-            servers::server().await?,
+            servers::server(0).await?,
             ApiFaults::default(),
             BTreeMap::new(),
         );
-        for name in MEMBERS {
-            let member = servers::server().await?;
+        for (seed, name) in (1..).zip(MEMBERS) {
+            let member = servers::server(seed).await?;
             tokio::spawn(servers::operate(member.clone(), Duration::from_secs(1)));
             members.insert(name, member);
         }

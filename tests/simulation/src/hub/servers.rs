@@ -5,7 +5,8 @@
     reason = "every error is a refusal by the embedded server"
 )]
 
-use std::sync::OnceLock;
+use std::collections::BTreeMap;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use futures::{Stream, StreamExt};
@@ -14,7 +15,7 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 use kube::api::{ApiResource, DynamicObject, Patch, PatchParams, PostParams};
 use kube::runtime::watcher::{self, Event};
 use kube::{Api, ResourceExt};
-use kubepkg_api::v1::{Cluster, Package, PackageSet};
+use kubepkg_api::v1::{Cluster, Package, PackageSet, Repository};
 use kubepkg_api::{ApiGroup, Kind, crd};
 use kubepkg_sandbox::{ApiOptions, ApiServer};
 use serde_json::{Value, json};
@@ -26,20 +27,21 @@ pub type Outcome<T = ()> = Result<T, Box<dyn std::error::Error + Send + Sync>>;
 /// A package of this version fails.
 pub(super) const BROKEN: &str = "6.6.6";
 
-/// A new server that serves kubepkg's kinds.
-pub async fn server() -> Outcome<ApiServer> {
-    static TEMPLATE: OnceLock<ApiServer> = OnceLock::new();
+/// A new server that serves kubepkg's kinds. Servers with different seeds are different clusters.
+pub async fn server(seed: u64) -> Outcome<ApiServer> {
+    static TEMPLATES: Mutex<BTreeMap<u64, ApiServer>> = Mutex::new(BTreeMap::new());
+    let templates = || TEMPLATES.lock().unwrap_or_else(PoisonError::into_inner);
     let options = ApiOptions::default().without_workloads();
-    if let Some(template) = TEMPLATE.get() {
+    if let Some(template) = templates().get(&seed) {
         return Ok(template.fork(&options));
     }
-    let template = ApiServer::new(&options);
+    let template = ApiServer::new(&options.clone().seed(seed + 1));
     for definition in crd::crds(&ApiGroup::default()) {
         Api::<CustomResourceDefinition>::all(template.client())
             .create(&PostParams::default(), &definition)
             .await?;
     }
-    Ok(TEMPLATE.get_or_init(|| template).fork(&options))
+    Ok(templates().entry(seed).or_insert(template).fork(&options))
 }
 
 pub(super) fn api<K: Kind>(server: &ApiServer) -> Api<DynamicObject> {
@@ -105,9 +107,13 @@ pub(super) fn events<K: Kind>(
     watcher::watcher(api::<K>(server), watcher::Config::default()).flat_map(futures::stream::iter)
 }
 
-/// Plays a member's operator: reports each generation of a set's Packages ready after `delay`.
+/// Plays a member's operator: reports a set's Repositories ready at once, and its Packages after `delay`.
 pub async fn operate(member: ApiServer, delay: Duration) {
-    let packages = &api::<Package>(&member);
+    tokio::join!(biased; report::<Repository>(&member, Duration::ZERO), report::<Package>(&member, delay));
+}
+
+async fn report<K: Kind>(member: &ApiServer, delay: Duration) {
+    let packages = &api::<K>(member);
     let report = |event| async move {
         let (Event::<DynamicObject>::Apply(package) | Event::InitApply(package)) = event else {
             return;
@@ -136,7 +142,5 @@ pub async fn operate(member: ApiServer, delay: Duration) {
             .patch_status(&package.name_any(), &PatchParams::default(), &patch)
             .await;
     };
-    events::<Package>(&member)
-        .for_each_concurrent(None, report)
-        .await;
+    events::<K>(member).for_each_concurrent(None, report).await;
 }

@@ -1,4 +1,4 @@
-//! `set list`, `status` and `plan`.
+//! `set list`, `status`, `plan`, `pause` and `resume`.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -36,6 +36,19 @@ pub(crate) enum Command {
         #[command(flatten, next_help_heading = "Network options")]
         network: Box<Network>,
     },
+    /// Let no further cluster take a change or be cleaned up; those that have started go on
+    Pause {
+        /// Name of the set
+        set: String,
+    },
+    /// End a requested pause
+    Resume {
+        /// Name of the set
+        set: String,
+        /// Also overwrite what another hub, a deleted set or a later change has written to the members
+        #[arg(long)]
+        take_over: bool,
+    },
 }
 
 impl Command {
@@ -46,6 +59,18 @@ impl Command {
     ) -> Result<Exit, CliError> {
         match self {
             Self::Plan { file, network } => return plan(file, network, extensions, context).await,
+            Self::Pause { set } => {
+                hub::pause(&*context.cluster().await?, set, true).await?;
+                context.out.message(&format!("set {set} paused"));
+            }
+            Self::Resume { set, take_over } => {
+                let cluster = context.cluster().await?;
+                if *take_over {
+                    hub::take_over(&cluster, set).await?;
+                }
+                hub::pause(&cluster, set, false).await?;
+                context.out.message(&format!("set {set} resumed"));
+            }
             Self::List => {
                 let sets: Vec<_> = sets(context).await?.into_values().collect();
                 print_objects(

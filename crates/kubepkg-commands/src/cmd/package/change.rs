@@ -27,6 +27,9 @@ pub(super) struct ChangeArgs {
     /// If a package fails, have the operator take back all that the plan changed
     #[arg(long)]
     atomic: bool,
+    /// Change packages that a PackageSet manages; its hub changes them back
+    #[arg(long)]
+    force: bool,
     #[command(flatten)]
     write: WriteOptions,
     #[command(flatten)]
@@ -61,15 +64,20 @@ impl ChangeArgs {
         extensions: &Extensions,
         context: &mut Context,
     ) -> Result<Installer, CliError> {
-        installer(
-            &context.cluster().await?,
+        let cluster = context.cluster().await?;
+        let mut installer = installer(
+            &cluster,
             &self.policy,
             &self.network,
             files,
             extensions,
             context,
         )
-        .await
+        .await?;
+        if self.force {
+            installer.force();
+        }
+        Ok(installer)
     }
 
     pub(super) async fn apply(

@@ -37,6 +37,9 @@ pub(crate) struct Arguments {
     /// Stop managing the packages and leave everything running; Helm can manage their releases
     #[arg(long, conflicts_with_all = ["keep_volumes", "no_hooks"])]
     orphan: bool,
+    /// Remove packages that a PackageSet manages; its hub installs them again
+    #[arg(long)]
+    force: bool,
     /// Skip the confirmation prompt
     #[arg(short, long)]
     yes: bool,
@@ -53,6 +56,7 @@ pub(crate) async fn run(arguments: &Arguments, context: &mut Context) -> Result<
     let mut options = RemoveOptions::default();
     (options.dry_run, options.no_hooks) = (dry_run, arguments.no_hooks);
     (options.keep_volumes, options.orphan) = (arguments.keep_volumes, arguments.orphan);
+    options.force = arguments.force;
     let diffs = if options.orphan {
         Vec::new()
     } else {

@@ -6,6 +6,10 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 #[non_exhaustive]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "the abilities are independent"
+)]
 pub struct OperatorProfile {
     /// The name of its backend.
     pub backend: String,
@@ -13,6 +17,12 @@ pub struct OperatorProfile {
     pub rollback: bool,
     /// The backend can install from package trees.
     pub trees: bool,
+    /// The backend keeps volumes on request.
+    pub keeps_volumes: bool,
+    /// The backend writes the objects that the built-in Helm SDK would, so a client can preview them.
+    pub previews: bool,
+    /// The version of the operator; empty if it has not published one.
+    pub version: String,
     /// The namespace and name of the platform values Secret.
     pub values_secret: Option<(String, String)>,
     /// The registry that it fetches all charts from.
@@ -58,8 +68,14 @@ impl OperatorProfile {
             .annotations
             .as_ref()
             .and_then(|all| all.get(Self::ANNOTATION));
-        text.and_then(|text| serde_json::from_str(text).ok())
-            .unwrap_or_default()
+        let mut profile: Self = text
+            .and_then(|text| serde_json::from_str(text).ok())
+            .unwrap_or_default();
+        // An operator that publishes no version does not publish these either.
+        if profile.version.is_empty() && profile.backend != "helm" {
+            (profile.keeps_volumes, profile.previews) = (false, false);
+        }
+        profile
     }
 }
 
@@ -69,6 +85,9 @@ impl Default for OperatorProfile {
             backend: "helm".to_owned(),
             rollback: true,
             trees: true,
+            keeps_volumes: true,
+            previews: true,
+            version: String::new(),
             values_secret: None,
             mirror: None,
             images: ImageSettings::default(),

@@ -97,6 +97,8 @@ reasons! {
         UnsafeCRDUpgrade => false,
         /// The package needs a new revision to become ready, but is suspended.
         Suspended => false,
+        /// A gate of the distribution holds the next revision back; it is asked again.
+        Gated => false,
     }
 }
 
@@ -238,7 +240,7 @@ mod tests {
         for reason in PackageReason::ALL {
             assert_eq!(reason.as_str().parse(), Ok(*reason));
         }
-        assert_eq!(PackageReason::ALL.len(), 18);
+        assert_eq!(PackageReason::ALL.len(), 19);
         assert_eq!(
             PackageReason::CRDOwnershipConflict.to_string(),
             "CRDOwnershipConflict"

@@ -55,6 +55,13 @@ impl fmt::Debug for Passed {
     }
 }
 
+impl Passed {
+    /// The values, by component.
+    pub fn values(&self) -> &BTreeMap<String, Map<String, Value>> {
+        &self.values
+    }
+}
+
 /// What a package is passed, by requirer.
 pub type PassedBy = BTreeMap<String, Passed>;
 

@@ -12,6 +12,8 @@ mod handoff;
 #[cfg(any(feature = "flux", feature = "argo"))]
 mod owned;
 mod release;
+#[cfg(any(feature = "flux", feature = "argo"))]
+mod volumes;
 
 #[cfg(feature = "argo")]
 pub use argo::ArgoBackend;

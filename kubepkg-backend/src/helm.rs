@@ -112,6 +112,15 @@ pub struct HelmBackend {
     clock: Arc<dyn Clock>,
     slots: Slots,
     namespaces: Namespaces,
+    /// Gives up the releases of a package that moves here.
+    #[cfg(feature = "flux")]
+    flux: crate::gitops::FluxBackend,
+}
+
+/// The label of the volumes that a package keeps without rendering them.
+#[cfg(feature = "flux")]
+pub(crate) fn retained_label(rollout: &Rollout) -> String {
+    leftovers::Leftover::Retained.label(rollout)
 }
 
 impl HelmBackend {
@@ -133,6 +142,12 @@ impl HelmBackend {
             inline: options.inline,
             ..HelmOptions::default()
         };
+        #[cfg(feature = "flux")]
+        let flux = crate::gitops::FluxBackend::new(
+            client.clone(),
+            Arc::clone(&charts),
+            crate::gitops::FluxOptions::default(),
+        );
         let cluster = Arc::new(Cluster::new(client, helm.user_agent.as_deref()));
         let secrets = Secrets::new(
             Arc::clone(&cluster),
@@ -141,6 +156,8 @@ impl HelmBackend {
         );
         let helm = Helm::with_storage(cluster, Arc::new(storage(secrets)), helm);
         Self {
+            #[cfg(feature = "flux")]
+            flux,
             records: Records(helm.clone()),
             helm,
             charts: ChartStore::new(charts, options.chart_limits, options.inline),
@@ -431,6 +448,10 @@ impl Backend for HelmBackend {
     }
 
     async fn apply(&self, request: ApplyRequest<'_>) -> Result<Outcome, BackendError> {
+        #[cfg(feature = "flux")]
+        self.flux
+            .withdraw(request.rollout, request.component)
+            .await?;
         self.carry_on(request.rollout, Intent::Apply(request.component))
             .await
     }

@@ -73,7 +73,7 @@ pub struct Rollout {
 }
 
 impl Rollout {
-    #[cfg(feature = "helm")]
+    #[cfg(any(feature = "flux", feature = "helm"))]
     pub(crate) fn api_group(&self) -> &str {
         if self.group.is_empty() {
             "kubepkg.dev"

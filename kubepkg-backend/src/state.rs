@@ -26,6 +26,8 @@ pub enum Feature {
     HelmOwnership,
     /// It applies [`Rollout::images`](crate::Rollout::images).
     Images,
+    /// It writes the objects that the built-in Helm backend would, so that clients can preview changes with `--diff`.
+    Preview,
 }
 
 /// A finished operation in the history of a release.

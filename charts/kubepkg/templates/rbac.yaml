@@ -49,6 +49,10 @@ rules:
   - apiGroups: [events.k8s.io]
     resources: [events]
     verbs: [create, patch]
+  # The tool is told to keep these, and the operator deletes them on request.
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims, persistentvolumes, namespaces]
+    verbs: [get, list, patch, delete]
   {{- if eq .Values.backend "flux" }}
   - apiGroups: [helm.toolkit.fluxcd.io, source.toolkit.fluxcd.io]
     resources: [helmreleases, ocirepositories, helmrepositories, helmcharts]

@@ -129,7 +129,7 @@ impl<'a> Previewer<'a> {
     /// The changes to objects, for each package of the plan. Needs permission to patch them, although nothing is written.
     ///
     /// # Errors
-    /// [`ClientError::Unsupported`] unless the operator has the helm backend.
+    /// [`ClientError::Unsupported`] unless the operator's backend is, or wraps, the helm backend.
     pub async fn diff(&self, proposal: &Proposal) -> Result<Vec<PackageDiff>, ClientError> {
         self.check_backend()?;
         let mut diffs = Vec::new();
@@ -212,7 +212,7 @@ impl<'a> Previewer<'a> {
     }
 
     fn check_backend(&self) -> Result<(), ClientError> {
-        if self.installer.profile.backend == self.backend.name() {
+        if self.installer.profile.previews {
             return Ok(());
         }
         Err(ClientError::Unsupported {

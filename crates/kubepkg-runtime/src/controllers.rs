@@ -11,11 +11,11 @@ use kubepkg_controller::{draft, repository};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use crate::backends::{BackendContext, Backends};
+use crate::backends::BackendContext;
 use crate::error::RunError;
 use crate::flags::{Flags, positive};
 use crate::metrics::Metrics;
-use crate::options::Extensions;
+use crate::options::{Extensions, Options};
 use crate::{sources, startup};
 
 type Task = Pin<Box<dyn Future<Output = ()> + Send>>;
@@ -33,13 +33,13 @@ impl Controllers {
     pub(crate) fn new(
         client: &Client,
         flags: &Flags,
-        backends: &Backends,
+        options: &Options,
         extensions: &Extensions,
         metrics: &Arc<Metrics>,
     ) -> Result<Self, RunError> {
         let (group, platform) = (&flags.api_group, &extensions.flags);
         let charts = sources::charts(client, flags, platform).map_err(RunError::Sources)?;
-        let backend = backends.create(
+        let backend = options.backends.create(
             &flags.backend,
             &BackendContext {
                 client: client.clone(),
@@ -48,7 +48,7 @@ impl Controllers {
                 platform,
             },
         )?;
-        let profile = platform.profile(&*backend);
+        let profile = platform.profile(&*backend, options.version);
         let settings = Settings {
             retry_backoff: positive("retry-backoff", flags.retry_backoff)?,
             retry_backoff_max: positive("retry-backoff-max", flags.retry_backoff_max)?,

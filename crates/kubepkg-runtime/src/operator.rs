@@ -143,12 +143,16 @@ impl Operator {
         shutdown: impl Future<Output = ()>,
     ) -> Result<(), RunError> {
         self.parse([])?;
-        let Options {
-            flags, backends, ..
-        } = &self.options;
-        Controllers::new(&client, flags, backends, &self.extensions, &Arc::default())?
-            .run(shutdown)
-            .await
+        let options = &self.options;
+        Controllers::new(
+            &client,
+            &options.flags,
+            options,
+            &self.extensions,
+            &Arc::default(),
+        )?
+        .run(shutdown)
+        .await
     }
 
     fn parse(

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use kubepkg_api::v1::SetRepository;
 use kubepkg_api::{ImagePolicy, ImageSettings, OperatorProfile};
+use kubepkg_backend::Feature;
 use kubepkg_controller::package::Platform;
 
 /// Flags without a field in [`Flags`](crate::Flags), which cannot grow without breaking its users.
@@ -69,7 +70,11 @@ pub(crate) struct PlatformFlags {
 }
 
 impl PlatformFlags {
-    pub(crate) fn profile(&self, backend: &dyn kubepkg_backend::v2::Backend) -> OperatorProfile {
+    pub(crate) fn profile(
+        &self,
+        backend: &dyn kubepkg_backend::v2::Backend,
+        version: &str,
+    ) -> OperatorProfile {
         let (mut profile, capabilities) = (OperatorProfile::default(), backend.capabilities());
         backend.name().clone_into(&mut profile.backend);
         (profile.rollback, profile.trees) = (capabilities.rollback, capabilities.trees);
@@ -77,6 +82,10 @@ impl PlatformFlags {
             .values_secret
             .clone()
             .map(|secret| (secret.namespace, secret.name));
+        profile.keeps_volumes = backend.supports(Feature::KeepVolumes);
+        // A wrapper of the released trait forwards the name, but no feature.
+        profile.previews = backend.supports(Feature::Preview) || backend.name() == "helm";
+        version.clone_into(&mut profile.version);
         profile.mirror.clone_from(&self.mirror);
         profile.images = self.images();
         profile

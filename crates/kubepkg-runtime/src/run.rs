@@ -46,13 +46,7 @@ pub(crate) async fn run_with(options: &Options, extensions: &Extensions) -> Resu
         kubepkg_connect::client(config).map_err(|error| RunError::Client(Box::new(error)))?;
     // Renewals of the Lease must not hide that the controllers' requests time out.
     let client = pages.metrics.health.observe(unobserved.clone());
-    let controllers = Controllers::new(
-        &client,
-        flags,
-        &options.backends,
-        extensions,
-        &pages.metrics,
-    )?;
+    let controllers = Controllers::new(&client, flags, options, extensions, &pages.metrics)?;
     publish(options, &pages).await?;
     let (stop, stopped) = watch::channel(false);
     tokio::spawn(async move {

@@ -1,5 +1,7 @@
 //! The `argo` backend: an automatically synced Application for each component.
 
+mod keeping;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,7 +13,6 @@ use serde_json::{Value, json};
 use super::handoff::{CAPABILITIES, Handoff, Kind, reference};
 use super::owned::{self, ADOPT_HINT, Progress, items, text};
 use super::release::{ArgoOptions, application_name};
-use crate::error::request_failed;
 use crate::v2::{
     ApplyRequest, Backend, CrdRequest, Crds, DriftRequest, PrepareRequest, PruneRequest,
     ReleaseRequest, ReleaseState, ReleasesRequest, ResumeRequest, RollbackRequest,
@@ -21,9 +22,6 @@ use crate::{
     BackendError, Capabilities, Component, Drift, Feature, HelmBackend, HelmBackendOptions,
     Outcome, Placement, Pruned, Record, Target,
 };
-
-type Crd =
-    k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 
 const APPLICATION: Kind = Kind {
     api_version: "argoproj.io/v1alpha1",
@@ -134,48 +132,6 @@ impl ArgoBackend {
         }
         Ok(())
     }
-
-    /// Argo CD keeps CRDs when an Application is deleted, but prunes those that a new chart no longer has.
-    async fn protect_crds(&self, application: &Value) -> Result<(), BackendError> {
-        let api = kube::Api::<Crd>::all(self.handoff.client.clone());
-        for crd in items(&application["status"]["resources"])
-            .filter(|resource| resource["kind"] == "CustomResourceDefinition")
-        {
-            let name = text(&crd["name"]);
-            let failed =
-                |error| request_failed(format!("protecting CRD {name} from pruning"), &error);
-            let Some(live) = api.get_metadata_opt(name).await.map_err(failed)? else {
-                continue;
-            };
-            let annotations = live.metadata.annotations.unwrap_or_default();
-            let options = [
-                ("argocd.argoproj.io/sync-options", "Prune=false"),
-                ("argocd.argoproj.io/compare-options", "IgnoreExtraneous"),
-            ];
-            let options = options.map(|(key, option)| {
-                let others = annotations
-                    .get(key)
-                    .into_iter()
-                    .flat_map(|list| list.split(','))
-                    .filter(|other| *other != option);
-                (
-                    key,
-                    [option]
-                        .into_iter()
-                        .chain(others)
-                        .collect::<Vec<_>>()
-                        .join(","),
-                )
-            });
-            let patch = kube::api::Patch::Merge(
-                json!({"metadata": {"annotations": Value::from_iter(options)}}),
-            );
-            api.patch_metadata(name, &kube::api::PatchParams::default(), &patch)
-                .await
-                .map_err(failed)?;
-        }
-        Ok(())
-    }
 }
 
 #[async_trait]
@@ -188,8 +144,8 @@ impl Backend for ArgoBackend {
         CAPABILITIES
     }
 
-    fn supports(&self, _: Feature) -> bool {
-        false
+    fn supports(&self, feature: Feature) -> bool {
+        feature == Feature::KeepVolumes
     }
 
     async fn prepare(&self, request: PrepareRequest<'_>) -> Result<Digest, BackendError> {
@@ -207,11 +163,18 @@ impl Backend for ArgoBackend {
     }
 
     async fn apply(&self, request: ApplyRequest<'_>) -> Result<Outcome, BackendError> {
-        let ApplyRequest { component, .. } = request;
+        let ApplyRequest { rollout, component } = request;
         let target = &component.target;
         let live = self.application(&target.placement).await?;
         live.iter()
             .try_for_each(|live| owned::check_owner(live, target, component.adopt))?;
+        if let Some(live) = &live
+            && self
+                .protect_volumes(rollout, &target.placement, live)
+                .await?
+        {
+            return Ok(marking(live));
+        }
         let application = match live {
             Some(live) if owned::is_terminating(&live) => return Ok(owned::deleting(&live)),
             // Argo CD overwrites a termination that arrives while a sync attempt is failing.
@@ -255,16 +218,26 @@ impl Backend for ArgoBackend {
                 .await
                 .map(|_| Outcome::Gone);
         }
-        self.handoff.check_volumes(rollout)?;
         if rollout.skip_delete_hooks {
             return Err(self.handoff.unsupported("skip delete hooks"));
+        }
+        if !owned::is_terminating(&live) {
+            if self
+                .protect_volumes(rollout, &target.placement, &live)
+                .await?
+            {
+                return Ok(marking(&live));
+            }
+            self.handoff
+                .drop_standalone(rollout, &target.placement)
+                .await?;
         }
         self.handoff.delete(APPLICATION, &live).await?;
         Ok(owned::deleting(&live))
     }
 
-    async fn prune(&self, _: PruneRequest<'_>) -> Result<Pruned, BackendError> {
-        Ok(Pruned::default())
+    async fn prune(&self, request: PruneRequest<'_>) -> Result<Pruned, BackendError> {
+        self.prune_volumes(request.rollout).await
     }
 
     async fn status(&self, request: ReleaseRequest<'_>) -> Result<ReleaseState, BackendError> {
@@ -310,6 +283,14 @@ impl Backend for ArgoBackend {
 
     async fn crds(&self, _: CrdRequest<'_>) -> Result<Crds, BackendError> {
         Ok(Crds::default())
+    }
+}
+
+/// The wait for Argo CD's cache to see new marks.
+fn marking(application: &Value) -> Outcome {
+    Outcome::Waiting {
+        message: format!("{}: marking its volumes", owned::describe(application)),
+        check_after: Duration::from_secs(2),
     }
 }
 

@@ -1,6 +1,7 @@
 //! The `flux` backend: a chart source and a HelmRelease for each component.
 
 mod companions;
+mod keeping;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -96,7 +97,11 @@ impl FluxBackend {
                 }
             }
         }
+        if live.map_or(component.adopt, |live| !keeping::has_patches(live)) {
+            self.mark_live(rollout, component, live).await?;
+        }
         let mut wanted = release.flux_release();
+        keeping::add_patches(&mut wanted, rollout, component);
         if rollout.has_secret_values {
             let secret = companions::move_values(&mut wanted, component);
             self.ensure_source(SECRET, &secret, component).await?;
@@ -230,7 +235,10 @@ impl Backend for FluxBackend {
     fn supports(&self, feature: Feature) -> bool {
         matches!(
             feature,
-            Feature::Patches | Feature::HelmOwnership | Feature::SecretValues
+            Feature::Patches
+                | Feature::KeepVolumes
+                | Feature::HelmOwnership
+                | Feature::SecretValues
         )
     }
 
@@ -299,7 +307,8 @@ impl Backend for FluxBackend {
                 .await
                 .map(|_| Outcome::Gone);
         }
-        self.handoff.check_volumes(rollout)?;
+        self.check_volumes(rollout, &target.placement, &live)
+            .await?;
         // Deleting a suspended HelmRelease would leave its objects behind.
         if live["spec"]["suspend"] == true {
             let message = format!(
@@ -315,12 +324,15 @@ impl Backend for FluxBackend {
             live["spec"]["uninstall"]["disableHooks"] = true.into();
             live = self.handoff.write(RELEASE, &live).await?;
         }
+        self.handoff
+            .drop_standalone(rollout, &target.placement)
+            .await?;
         self.handoff.delete(RELEASE, &live).await?;
         Ok(owned::deleting(&live))
     }
 
-    async fn prune(&self, _: PruneRequest<'_>) -> Result<Pruned, BackendError> {
-        Ok(Pruned::default())
+    async fn prune(&self, request: PruneRequest<'_>) -> Result<Pruned, BackendError> {
+        self.prune_volumes(request.rollout).await
     }
 
     async fn status(&self, request: ReleaseRequest<'_>) -> Result<ReleaseState, BackendError> {

@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt;
-use kube::api::{Api, DeleteParams, GetParams, ListParams, PostParams, Preconditions};
+use kube::api::{
+    Api, DeleteParams, GetParams, ListParams, Patch, PatchParams, PostParams, Preconditions,
+};
 use kube::core::Request;
 use kubepkg_api::{ChartRef, Digest};
 use kubepkg_source::Charts;
@@ -23,14 +25,26 @@ pub(super) const CAPABILITIES: Capabilities = Capabilities {
     synchronous: false,
 };
 
-/// A kind of a delivery tool.
+/// A kind of object.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Kind {
     pub api_version: &'static str,
     pub plural: &'static str,
 }
 
+pub(super) const CRD: Kind = Kind {
+    api_version: "apiextensions.k8s.io/v1",
+    plural: "customresourcedefinitions",
+};
+
 impl Kind {
+    pub(super) const fn core(plural: &'static str) -> Self {
+        Self {
+            api_version: "v1",
+            plural,
+        }
+    }
+
     /// Requests in one namespace, or in all if it is empty.
     fn request(self, namespace: &str) -> Request {
         let Self {
@@ -58,14 +72,6 @@ impl std::fmt::Debug for Handoff {
 }
 
 impl Handoff {
-    /// Refuses a removal that must keep volumes, because the delivery tool would delete them.
-    pub(super) fn check_volumes(&self, rollout: &crate::Rollout) -> Result<(), BackendError> {
-        if rollout.removal && rollout.keep_volumes {
-            return Err(self.unsupported("keep volumes on removal; protect them as the delivery tool documents, then set spec.volumePolicy to Delete"));
-        }
-        Ok(())
-    }
-
     pub(super) fn unsupported(&self, what: &str) -> BackendError {
         BackendError::Unsupported {
             backend: self.backend.to_owned(),
@@ -224,6 +230,30 @@ impl Handoff {
         }
         .await;
         written.map_err(|error| request_failed(format!("writing {}", describe(object)), &error))
+    }
+
+    /// Merges labels and annotations into an object, if it still exists.
+    pub(super) async fn patch_metadata(
+        &self,
+        kind: Kind,
+        object: &Value,
+        change: Value,
+    ) -> Result<(), BackendError> {
+        let metadata = &object["metadata"];
+        let parameters = PatchParams {
+            field_manager: Some("kubepkg".to_owned()),
+            ..PatchParams::default()
+        };
+        let patch = Patch::Merge(Value::from_iter([("metadata", change)]));
+        let request = kind
+            .request(text(&metadata["namespace"]))
+            .patch(text(&metadata["name"]), &parameters, &patch)
+            .map_err(kube::Error::BuildRequest);
+        found(
+            &format!("marking {}", describe(object)),
+            async { self.client.request::<Value>(request?).await }.await,
+        )
+        .map(drop)
     }
 
     pub(super) async fn delete(&self, kind: Kind, object: &Value) -> Result<(), BackendError> {

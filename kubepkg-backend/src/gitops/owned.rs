@@ -10,12 +10,12 @@ use crate::component::{CONTENT_LABEL, REVISION_LABEL, UID_LABEL};
 use crate::{BackendError, Component, Outcome, Phase, Placement, Record, Rollout, State, Target};
 
 /// `NAMESPACE/RELEASE`.
-const PLACEMENT: &str = "kubepkg.dev/release";
+pub(super) const PLACEMENT: &str = "kubepkg.dev/release";
 /// When the object was written for its current package revision.
 const STARTED: &str = "kubepkg.dev/started-at";
 
 /// The package revision that took the release over.
-const ADOPTED: &str = "kubepkg.dev/adopted-by-revision";
+pub(super) const ADOPTED: &str = "kubepkg.dev/adopted-by-revision";
 
 /// What the delivery tool reports about the current spec.
 #[derive(Debug, PartialEq, Eq)]

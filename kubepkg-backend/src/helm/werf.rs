@@ -392,6 +392,11 @@ impl Backend for WerfBackend {
     }
 
     async fn apply(&self, request: ApplyRequest<'_>) -> Result<Outcome, BackendError> {
+        #[cfg(feature = "flux")]
+        self.helm
+            .flux
+            .withdraw(request.rollout, request.component)
+            .await?;
         self.advance(request.rollout, Intent::Apply(request.component))
             .await
     }

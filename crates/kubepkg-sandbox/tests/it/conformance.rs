@@ -247,8 +247,23 @@ fn mask(mut body: Value, step: &Step) -> Value {
             _ => {}
         }
     }
+    mask_ages(&mut body);
     normalize(&mut body, step.digits);
     body
+}
+
+/// The two servers create an object at different moments.
+fn mask_ages(table: &mut Value) {
+    let mut columns = table["columnDefinitions"].as_array().into_iter().flatten();
+    let Some(age) = columns.position(|column| column["name"] == "Age") else {
+        return;
+    };
+    for row in table["rows"].as_array_mut().into_iter().flatten() {
+        let cell = &mut row["cells"][age];
+        if cell.as_str().is_some_and(|age| age.ends_with(['s', 'm'])) {
+            *cell = json!("<age>");
+        }
+    }
 }
 
 fn normalize(value: &mut Value, digits: bool) {

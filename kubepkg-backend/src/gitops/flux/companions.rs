@@ -6,23 +6,13 @@ use kubepkg_helm::{Chart, ChartLimits};
 use serde_json::{Value, json};
 
 use super::FluxBackend;
-use crate::gitops::handoff::Kind;
+use crate::gitops::handoff::{CRD, Kind};
 use crate::gitops::owned::{items, text};
 use crate::gitops::release::{FluxOptions, Release, chart_error, host};
 use crate::{BackendError, Component};
 
-pub(super) const SECRET: Kind = Kind {
-    api_version: "v1",
-    plural: "secrets",
-};
-const NAMESPACE: Kind = Kind {
-    api_version: "v1",
-    plural: "namespaces",
-};
-const CRD: Kind = Kind {
-    api_version: "apiextensions.k8s.io/v1",
-    plural: "customresourcedefinitions",
-};
+pub(super) const SECRET: Kind = Kind::core("secrets");
+const NAMESPACE: Kind = Kind::core("namespaces");
 
 /// Moves the values of a HelmRelease into a Secret. Its name follows the content, so chart and values change in one step.
 pub(super) fn move_values(release: &mut Value, component: &Component) -> Value {

@@ -53,6 +53,46 @@ pub(super) async fn beside<T>(site: &Site, test: impl Future<Output = T>) -> T {
     }
 }
 
+/// Creates the claim, or deletes it unless it has the tool's annotation. Returns Argo CD's inventory of it.
+async fn deliver_claim(
+    site: &Site,
+    owner: &Value,
+    name: &str,
+    is_rendered: bool,
+) -> kube::Result<Value> {
+    const KIND: &str = "PersistentVolumeClaim";
+    let inventory = json!([{"version": "v1", "kind": KIND, "namespace": site.namespace, "name": name, "requiresPruning": !is_rendered}]);
+    let api = site.api(KIND);
+    if is_rendered {
+        let patches = owner["spec"]["postRenderers"][0]["kustomize"]["patches"].as_array();
+        let mut claim: Value = (patches.into_iter().flatten())
+            .rfind(|patch| patch["target"]["kind"] == KIND)
+            .map_or_else(
+                || json!({"apiVersion": "v1", "kind": KIND}),
+                |patch| serde_json::from_str(patch["patch"].as_str().unwrap()).unwrap(),
+            );
+        claim["metadata"]["name"] = name.into();
+        claim["spec"] = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}});
+        let parameters = PatchParams::apply("helm-controller").force();
+        api.patch(name, &parameters, &Patch::Apply(claim)).await?;
+        return Ok(inventory);
+    }
+    let Some(claim) = api.get_opt(name).await? else {
+        return Ok(json!([]));
+    };
+    let annotations = json!(claim.metadata.annotations);
+    let is_kept = match owner["kind"].as_str().unwrap() {
+        "Application" => {
+            annotations["argocd.argoproj.io/sync-options"] == "Prune=false,Delete=false"
+        }
+        _ => annotations["helm.sh/resource-policy"] == "keep",
+    };
+    if !is_kept {
+        api.delete(name, &DeleteParams::default()).await?;
+    }
+    Ok(inventory)
+}
+
 async fn reconcile(site: &Site, kind: &str, object: &Value) -> kube::Result<()> {
     let (metadata, spec, source) = (
         &object["metadata"],
@@ -75,6 +115,7 @@ async fn reconcile(site: &Site, kind: &str, object: &Value) -> kube::Result<()> 
             .api("ConfigMap")
             .delete(release, &DeleteParams::default())
             .await;
+        deliver_claim(site, object, release, false).await?;
         return patch(json!({"metadata": {"finalizers": null}})).await;
     }
     let tracked = json!({"name": release, "annotations": {"argocd.argoproj.io/tracking-id": format!("{name}:/ConfigMap:{}/{release}", site.namespace)}});
@@ -97,6 +138,7 @@ async fn reconcile(site: &Site, kind: &str, object: &Value) -> kube::Result<()> 
             .delete(&extra, &DeleteParams::default())
             .await;
     }
+    let resources = deliver_claim(site, object, release, values["claim"] == true).await?;
     let (ready, sync, phase) = if error.is_some() {
         ("False", "OutOfSync", "Failed")
     } else {
@@ -108,8 +150,12 @@ async fn reconcile(site: &Site, kind: &str, object: &Value) -> kube::Result<()> 
     );
     if kind == "Application" {
         let revision = &source["targetRevision"];
+        // A merge patch removes only what it sets to null.
+        let mut source = source.clone();
+        source["helm"]["valuesObject"]["claim"] = values["claim"].clone();
         return patch(json!({"metadata": {"resourceVersion": metadata["resourceVersion"]}, "operation": null, "status": {
             "health": {"status": "Healthy"},
+            "resources": resources,
             "sync": {"status": sync, "revision": revision, "comparedTo": {"source": source, "destination": spec["destination"]}},
             "operationState": {"phase": phase, "message": message, "startedAt": now, "operation": {}, "syncResult": {"revision": revision, "source": source}},
         }})).await;

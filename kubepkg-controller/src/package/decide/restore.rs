@@ -80,6 +80,13 @@ pub(super) fn record(s: &State, draft: Draft) -> Step {
 
 /// Why the backend no longer has what `good` recorded.
 fn unreachable(s: &State, good: &Stored, during: &str) -> Flow<Option<String>> {
+    if let Some(backend) = super::repair::foreign_numbering(s, good) {
+        let why = format!(
+            "revision {} was applied by the {backend} backend",
+            good.number
+        );
+        return Ok(Some(why));
+    }
     s.know_releases(good.placements())?;
     for component in &good.components {
         let at = &component.placement;

@@ -178,6 +178,13 @@ async fn the_operator_delivers_through_flux_and_argo_without_cluster_admin() {
         concat!(env!("CARGO_MANIFEST_DIR"), "/../../charts/kubepkg"),
     );
     let guide = guide
+        .env(
+            "NELM",
+            concat!(
+                env!("CARGO_MANIFEST_DIR"),
+                "/../../kubepkg-backend/tests/it/backends/nelm.sh"
+            ),
+        )
         .with_registry("REGISTRY")
         .unwrap()
         .with_empty_cluster()

@@ -1,4 +1,4 @@
-# Runs the operator with the flux and argo backends under the chart's roles, and writes the tools' status in their place.
+# Runs the operator with each backend, flux and argo under the chart's roles, and writes those tools' status in their place.
 set -E
 eventually() { for _ in $(seq 400); do "$@" > last 2>&1 && return; sleep 0.3; done; echo "never: $*"; cat last operator.log; return 1; }
 reports() { kubectl get package shop -o 'jsonpath={.status.conditions}' | tee /dev/stderr | grep -F -- "$1"; }
@@ -14,6 +14,13 @@ start() {
   KUBECONFIG=limited kubectl config set-context --current --user operator
   KUBECONFIG=limited kubepkg-operator --backend $1 --argo-namespace default --plain-http --cache-dir cache \
     --retry-backoff 1h --retry-backoff-max 1h --metrics-bind-address 0 --health-probe-bind-address 0 > operator.log 2>&1 &
+  operator=$!
+}
+
+start_as_admin() {
+  stop
+  kubepkg-operator --backend $1 --nelm-binary "$NELM" --kubeconfig "$PWD/admin" --plain-http --cache-dir cache \
+    --metrics-bind-address 0 --health-probe-bind-address 0 > operator.log 2>&1 &
   operator=$!
 }
 
@@ -70,6 +77,7 @@ remove() {
   test -z "$(kubectl get helmreleases,ocirepositories,applications -o name)"
 }
 
+cp "$KUBECONFIG" admin; ln -s "$(command -v helm)" helm
 kubepkg-operator crds | kubectl apply --server-side -f -
 helm package examples/recipes/hello/chart --version 1.0.0
 helm push ./*.tgz "oci://$REGISTRY/charts" --plain-http
@@ -93,6 +101,7 @@ kubectl delete package shop --timeout 2m
 crd HelmRelease helmreleases helm.toolkit.fluxcd.io v2 'status: {}'
 crd OCIRepository ocirepositories source.toolkit.fluxcd.io v1 'status: {}'
 crd Application applications argoproj.io v1alpha1 ''
+crd Greeting greetings example.org v1 ''
 eventually kubectl get helmreleases,ocirepositories,applications
 kubectl create secret generic login --from-literal 'values.yaml=token: made-up'
 life flux
@@ -108,8 +117,7 @@ kubectl delete packagerevisions --all
 start argo; life argo; eventually reports 'would copy the Secret'; remove
 
 # Helm installs the package, and Flux takes it over once; the annotation stays in the manifest.
-stop; kubepkg-operator --kubeconfig "$KUBECONFIG" --plain-http --cache-dir cache --metrics-bind-address 0 --health-probe-bind-address 0 > operator.log 2>&1 &
-operator=$!
+start_as_admin helm
 want first; eventually reports 'succeeded, revision'
 start flux; eventually reports 'or move it with the annotation'
 kubectl apply --server-side --field-manager git -f - <<< '{"apiVersion": "kubepkg.dev/v1", "kind": "Package", "metadata": {"name": "shop", "annotations": {"kubepkg.dev/adopt": "true"}}}'
@@ -121,3 +129,17 @@ test "$(kubectl get package shop -o 'jsonpath={.metadata.annotations.kubepkg\.de
 # A new namespace is created.
 sed 's/name: shop/name: other/; s/namespace: default/namespace: fresh/' source.yaml | kubepkg install -f - --plain-http --yes
 eventually kubectl -n fresh get helmrelease web
+
+kubectl delete package other --timeout 2m
+
+# The package moves on to werf, is upgraded and rolled back there, and is removed.
+start_as_admin werf; eventually reports 'installed by the flux backend'
+kubectl annotate package shop kubepkg.dev/adopted-
+eventually reports 'succeeded, revision 3'
+test -z "$(kubectl get helmreleases,ocirepositories -o name)"
+greets() { test "$(kubectl get greeting web -o 'jsonpath={.spec.message}')" = $1; }
+want second; eventually reports 'succeeded, revision 4'; greets second
+refuses 'applied by the flux backend' rollback shop --to 2 --yes --wait
+kubepkg rollback shop --yes --wait; greets first
+remove
+test -z "$(kubectl get greetings,deployments -o name)"

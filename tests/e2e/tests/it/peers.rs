@@ -38,8 +38,9 @@ async fn helm_and_the_operator_alternate_on_one_release() -> Result<(), Error> {
     upgrade("1.1.0")?.ok()?;
     stage.source("shop", &Source::new("1.2.0", &[("web", "1.2.0")]))?;
     stage
-        .until("the operator's upgrade", &2, || {
-            Ok(stage.history("shop")?.len())
+        .until("the operator's upgrade", &json!("1.2.0"), || {
+            let package = stage.get(&stage.kind("packages"), "shop")?;
+            Ok(package.unwrap_or_default()["status"]["version"].clone())
         })
         .await?;
     stage.until_ready_is("shop", DONE).await?;

@@ -7,7 +7,7 @@ const SEEDS: u64 = 16;
 /// Seeds that once broke a rule: an atomic plan that never started (24, 526), a pin that a plan moved (103, 1788), a
 /// history rebuilt from outdated records (139), a reinstalled orphan (426, 521, 1634), a platform that went back halfway
 /// (993), and endless polling (1354).
-const FOUND: [u64; 10] = [24, 103, 139, 426, 521, 526, 993, 1354, 1634, 1788];
+const FOUND: [u64; 11] = [24, 103, 139, 426, 521, 526, 993, 1354, 1434, 1634, 1788];
 
 /// The operator is killed at every this many requests of the atomic upgrade.
 const STRIDE: usize = 197;

@@ -98,12 +98,15 @@ async fn deletions(
     let installer = offline(cluster).await?;
     let previewer =
         Previewer::new(&installer, SourceOptions::default()).map_err(CliError::other)?;
+    let profile = cluster.profile().await;
+    if options.keep_volumes && !profile.keeps_volumes {
+        return Err(CliError::other(format!(
+            "the operator's {} backend cannot keep volumes; annotate them with helm.sh/resource-policy=keep",
+            profile.backend
+        )));
+    }
     let diffs = match Box::pin(previewer.diff_removal(removed, options)).await {
-        Err(ClientError::Unsupported { backend, .. }) if options.keep_volumes => {
-            return Err(CliError::other(format!(
-                "the operator's {backend} backend cannot keep volumes; annotate them with helm.sh/resource-policy=keep"
-            )));
-        }
+        Err(ClientError::Unsupported { .. }) if options.keep_volumes => Vec::new(),
         Err(ClientError::Unsupported { backend, .. }) => {
             context.out.warning(&format!(
                 "the {backend} backend deletes the packages' objects, including their volumes"

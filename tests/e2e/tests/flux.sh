@@ -4,7 +4,7 @@ eventually() { for _ in $(seq 200); do "$@" > last 2>&1 && return; sleep 0.3; do
 field() { kubectl -n shop get "$1" -o "jsonpath={$2}"; }
 reports() { [[ $(field package/shop .status.conditions) == *"$1"* ]]; }
 has_claims() { test "$(kubectl -n shop get pvc -o 'jsonpath={.items[*].metadata.name}')" = "$1"; }
-put() { kubepkg install -f source.yaml --plain-http --yes --wait --timeout 2m "$@"; }
+put() { kubepkg install -f source.yaml --plain-http --yes --wait --timeout 1m "$@"; }
 
 start() {
   if [ -n "${operator:-}" ]; then kill $operator; wait $operator || true; fi
@@ -21,9 +21,17 @@ move() {
 kubectl apply --server-side -f "$KUBEPKG_PEER_CRDS"
 kubepkg-operator crds | kubectl apply --server-side -f -
 kubectl wait crd --all --for condition=Established
+mkdir storage
 flags='--metrics-addr=0 --health-addr=0 --requeue-dependency=1s'
 "$KUBEPKG_SOURCE_CONTROLLER" $flags --storage-path="$PWD/storage" --storage-addr=$STORAGE --storage-adv-addr=$STORAGE > source.log 2>&1 &
 "$KUBEPKG_HELM_CONTROLLER" $flags > helm.log 2>&1 &
+# In place of storage: binds claims, and lets deleted ones go.
+while sleep 0.5; do
+  kubectl get pvc -A -o 'jsonpath={range .items[*]}{.metadata.name} {.status.phase} {.metadata.deletionTimestamp}{"\n"}{end}' | while read -r name phase deleted; do
+    [ $phase = Bound ] || kubectl -n shop patch pvc $name --subresource status --type merge -p 'status: {phase: Bound}'
+    [ -z "$deleted" ] || kubectl -n shop patch pvc $name --type merge -p 'metadata: {finalizers: null}'
+  done || true
+done > storage.log 2>&1 &
 helm template flux "$CHART" --set backend=flux,clusterAdmin=false,image.repository=unused -s templates/rbac.yaml | kubectl apply -f -
 cp "$KUBECONFIG" limited
 KUBECONFIG=limited kubectl config set-credentials operator --token "$(kubectl create token flux-operator)"

@@ -57,7 +57,7 @@ want() {
   kubectl apply -f - <<EOF
 apiVersion: kubepkg.dev/v1
 kind: Package
-metadata: {name: shop}
+metadata: {name: shop, annotations: {${annotations:-}}}
 spec: {components: {web: {values: {message: $1}}}}
 EOF
 }
@@ -120,7 +120,7 @@ start argo; life argo; eventually reports 'would copy the Secret'; remove
 start_as_admin helm
 want first; eventually reports 'succeeded, revision'
 start flux; eventually reports 'or move it with the annotation'
-kubectl apply --server-side --field-manager git -f - <<< '{"apiVersion": "kubepkg.dev/v1", "kind": "Package", "metadata": {"name": "shop", "annotations": {"kubepkg.dev/adopt": "true"}}}'
+annotations='kubepkg.dev/adopt: "true"'; want first
 eventually kubectl get helmrelease web
 eventually flux_status "$(kubectl get helmrelease web -o 'jsonpath={.metadata.labels.kubepkg\.dev/revision}')" good
 kubectl wait package/shop --for='jsonpath={.metadata.annotations.kubepkg\.dev/adopted}=true' --timeout 2m

@@ -26,8 +26,8 @@ crds:
   # Serve v1beta1 and v1alpha1 too. The API server caches each version separately, so turn this off if no client uses them.
   serveDeprecatedVersions: true
 
-# helm, werf, flux, argo, or a backend of your own operator.
-backend: helm
+# helm, werf, flux, argo, or a backend of your own operator. Empty means the operator's default, which is helm for kubepkg.
+backend: ""
 # Bind the operator to cluster-admin. The helm and werf backends require it.
 clusterAdmin: true
 # More rules for the operator's ClusterRole, such as read access for readyWhen and CRD upgrade checks.
@@ -65,6 +65,8 @@ namespaceLabels: {}
 drafts: false
 
 metrics:
+  # The prefix of the operator's metrics in the alerts and the dashboard. Only a distribution has another.
+  prefix: kubepkg
   service: true
   serviceMonitor:
     enabled: false

@@ -15,7 +15,7 @@ pub enum Status {
     True,
     /// It does not hold.
     False,
-    /// Nobody knows.
+    /// The state is unknown.
     Unknown,
 }
 

@@ -180,6 +180,16 @@ impl PackageSetSpec {
 ///
 /// # Errors
 /// Never for values that came from JSON; see [`CanonicalError`].
+///
+/// # Examples
+/// ```
+/// use kubepkg_api::{PackageSourceSpec, spec_digest};
+///
+/// let spec = PackageSourceSpec { version: "1.0.0".into(), ..Default::default() };
+/// let rebuilt = PackageSourceSpec { build: 2, ..spec.clone() };
+/// assert_ne!(spec_digest(&spec)?, spec_digest(&rebuilt)?);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 pub fn spec_digest(spec: &PackageSourceSpec) -> Result<Digest, CanonicalError> {
     canonical::digest(spec)
 }

@@ -8,7 +8,7 @@ use crate::group::ApiGroup;
 pub const OWNED_BY: &str = "kubepkg.dev/owned-by";
 /// On a Package: decimal number of the revision to apply again; the operator removes it when it is handled.
 pub const ROLLBACK_TO: &str = "kubepkg.dev/rollback-to";
-/// On a PackageRevision: `"true"` when someone asked for this restored state.
+/// On a PackageRevision: `"true"` when the rollback was requested, not automatic.
 pub const ROLLBACK_REQUESTED: &str = "kubepkg.dev/rollback-requested";
 /// On a Package: any value; another value is another desired state, so a failed revision is retried at once.
 pub const RETRY: &str = "kubepkg.dev/retry";
@@ -81,7 +81,7 @@ pub const PACKAGE_SET_CLEANUP_FINALIZER: &str = "kubepkg.dev/package-set-cleanup
 pub const READY: &str = "Ready";
 /// Condition, as kstatus reads it: True while the operator works towards the wanted state.
 pub const RECONCILING: &str = "Reconciling";
-/// Condition, as kstatus reads it: True when the operator cannot go on until someone changes something.
+/// Condition, as kstatus reads it: True when the operator cannot continue until an object is changed.
 pub const STALLED: &str = "Stalled";
 /// Condition of a Package: True while fields that it set have other values. Absent until that first happens.
 pub const DRIFTED: &str = "Drifted";

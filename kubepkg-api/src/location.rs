@@ -11,7 +11,7 @@ use crate::pattern::OCI_URL_RULE;
 /// Where charts are published.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum ChartRepository {
-    /// A Helm repository: a folder with an `index.yaml` over HTTP(S), without a slash at the end.
+    /// A Helm repository: a directory with an `index.yaml` over HTTP(S), without a trailing slash.
     Http(String),
     /// A path in an OCI registry, as `host/path` without the scheme or a slash at the end.
     Oci(String),

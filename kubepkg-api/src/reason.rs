@@ -63,7 +63,7 @@ reasons! {
     PackageReason {
         /// The revision is applied and every component is ready.
         ReconciliationSucceeded => true,
-        /// The package runs a revision that someone asked for.
+        /// The package runs a revision that was restored on request.
         RolledBack => true,
         /// A revision is being applied, or something is waited for.
         Progressing => false,
@@ -91,7 +91,7 @@ reasons! {
         UpgradeFailed => false,
         /// The latest revision failed and the package was rolled back to the one before.
         UpgradeRolledBack => false,
-        /// The revision that someone asked for could not be restored.
+        /// The requested revision could not be restored.
         RollbackFailed => false,
         /// A new CRD schema would drop a stored version or a field that existing objects use; nothing was changed.
         UnsafeCRDUpgrade => false,
@@ -201,9 +201,9 @@ reasons! {
     RolloutReason {
         /// A cluster that took the change failed.
         ClusterFailed => true,
-        /// The change goes on.
+        /// The rollout continues.
         Rolling => false,
-        /// A person paused it.
+        /// A user paused it.
         Requested => true,
         /// The canary selector matches none of the selected clusters.
         NoCanary => true,
@@ -213,8 +213,8 @@ reasons! {
 }
 
 impl PackageReason {
-    /// Whether nothing changes until someone changes an object, which kstatus calls Stalled. All other reasons
-    /// that are not ready are looked at again by themselves.
+    /// Whether nothing changes until a user edits an object, which kstatus calls Stalled. The operator
+    /// retries all other unready states by itself.
     pub const fn is_stalled(self) -> bool {
         matches!(
             self,

@@ -108,7 +108,7 @@ pub struct RevisionComponentStatus {
     /// The backend's own revision that this revision made or found; absent while there is none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backend_revision: Option<i64>,
-    /// When this revision began to apply the component; its timeout counts from here.
+    /// Not set by the operator. A timeout counts from the start that the release records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub started_at: Option<Time>,
     /// The component became ready in this revision.
@@ -121,7 +121,7 @@ pub struct RevisionComponentStatus {
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
 )]
 pub enum Phase {
-    /// Recorded, nothing done yet.
+    /// Never set by the operator, which treats it as Applying.
     Pending,
     /// Being applied.
     Applying,
@@ -129,7 +129,7 @@ pub enum Phase {
     Applied,
     /// Failed to apply.
     Failed,
-    /// Failed and rolled back.
+    /// Never set by the operator, which treats it as Failed. A rollback is a revision of its own.
     RolledBack,
     /// Was applied; a later revision took its place.
     Superseded,

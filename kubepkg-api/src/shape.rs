@@ -255,6 +255,16 @@ pub fn shapes<'a>(
 }
 
 /// Merges `over` into `base`: maps merge key by key, and anything else, including null, replaces.
+///
+/// # Examples
+/// ```
+/// use serde_json::json;
+///
+/// let mut values = serde_json::from_value(json!({"db": {"port": 5432, "hosts": ["a"]}}))?;
+/// kubepkg_api::shape::merge_values(&mut values, &serde_json::from_value(json!({"db": {"hosts": ["b"]}}))?);
+/// assert_eq!(json!(values), json!({"db": {"port": 5432, "hosts": ["b"]}}));
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 pub fn merge_values(base: &mut Map<String, Value>, over: &Map<String, Value>) {
     for (key, value) in over {
         if let (Some(Value::Object(below)), Value::Object(above)) = (base.get_mut(key), value) {

@@ -39,17 +39,17 @@ pub trait Backend: Send + Sync {
         feature == Feature::SecretValues && self.capabilities().synchronous
     }
 
-    /// Makes sure that the chart of a component is at hand, and answers its digest.
+    /// Fetches the chart of a component, and returns its digest.
     ///
-    /// Called before a revision is recorded, so that a chart that cannot be had changes nothing. A chart that is here
+    /// Called before a revision is recorded, so that a failed fetch changes nothing. A chart that is cached
     /// already, verified, costs no request.
     ///
     /// # Errors
     ///
-    /// [`BackendError::Chart`] when the chart cannot be had; it tells whether trying again can help.
+    /// [`BackendError::Chart`] when the chart cannot be fetched; it says whether a retry can help.
     async fn prepare(&self, chart: &ChartSource) -> Result<Digest, BackendError>;
 
-    /// Installs or upgrades the release of `component`, or goes on doing so.
+    /// Starts or continues installing or upgrading the release of `component`.
     ///
     /// The first call for a [`Target::revision`] begins; later ones continue where the one before stopped, also in
     /// another process. An operation of an older revision of the same package that is still under way is cancelled
@@ -71,23 +71,23 @@ pub trait Backend: Send + Sync {
     /// Returns when something that an operation at `placement` waits for has changed, so that it is worth while to call
     /// again before the time that [`Outcome::Waiting`] names.
     ///
-    /// It may never return: a backend that watches nothing can't tell, and whoever waits looks again in time. Dropping
+    /// A backend without watches never returns from it, and the caller polls instead. Dropping
     /// the future changes nothing.
     async fn changed(&self, placement: &Placement) {
         let _ = placement;
         std::future::pending::<()>().await;
     }
 
-    /// The releases that bear the mark of the package object `uid`, wherever they are, in the order of their placements.
+    /// The releases that are labelled with the Package's `uid`, in any namespace, sorted by placement.
     ///
-    /// Asked before a package is let go, so that nothing stays behind whose record was lost.
+    /// Called before the finalizer is removed, to find releases whose revisions were lost.
     ///
     /// # Errors
     ///
     /// They could not be listed.
     async fn releases(&self, uid: &str) -> Result<Vec<Placement>, BackendError>;
 
-    /// Brings the release back to its own revision `to`, or goes on doing so.
+    /// Starts or continues rolling the release back to its own revision `to`.
     ///
     /// Like [`apply`](Self::apply), on behalf of [`Target::revision`]. What is restored is what the backend recorded.
     ///
@@ -97,7 +97,7 @@ pub trait Backend: Send + Sync {
     /// anything is changed when `to` is no longer in its history.
     async fn rollback(&self, target: &Target, to: u64) -> Result<Outcome, BackendError>;
 
-    /// Removes the release, or goes on doing so; answers [`Outcome::Gone`] when nothing is left.
+    /// Starts or continues removing the release; returns [`Outcome::Gone`] when nothing is left.
     ///
     /// # Errors
     ///

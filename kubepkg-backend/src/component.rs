@@ -36,9 +36,9 @@ pub struct Component {
     pub labels: BTreeMap<String, String>,
     /// What happens to the chart's `crds/` on an upgrade.
     pub upgrade_crds: UpgradeCrds,
-    /// Objects and releases that exist and belong to nobody may be taken over.
+    /// Existing objects and releases without an owner may be taken over.
     pub adopt: bool,
-    /// How many of its own revisions the backend keeps, at least.
+    /// The minimum number of release revisions that the backend keeps.
     pub history: u32,
 }
 
@@ -92,7 +92,7 @@ pub struct Target {
     pub keep_crds: bool,
 }
 
-/// Where a release lives: the identity that a package, a backend and a person share.
+/// The namespace and name of a release.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Placement {
     /// The release's namespace.
@@ -113,7 +113,7 @@ impl fmt::Display for Placement {
 pub enum ChartSource {
     /// A published chart, in a Helm repository or an OCI registry.
     Published(ChartRef),
-    /// A folder of a package tree, referred to by the tree's location and the path in it.
+    /// A directory in a package tree, identified by the tree's location and its path.
     Tree {
         /// The tree, `oci://...`.
         url: String,
@@ -226,7 +226,7 @@ impl fmt::Display for ChartSource {
     }
 }
 
-/// What happens to the objects of a chart's `crds/` folder when its release is upgraded.
+/// What happens to the objects in a chart's `crds/` directory when its release is upgraded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum UpgradeCrds {
     /// They are left as they are, as Helm does.

@@ -21,7 +21,7 @@ pub enum BackendError {
         #[source]
         source: Box<dyn std::error::Error + Send + Sync>,
     },
-    /// The release exists and belongs to somebody else; it was not touched.
+    /// The release exists and has another owner; it was not changed.
     #[error("release {placement} exists and {why}")]
     Foreign {
         /// The release.
@@ -37,7 +37,7 @@ pub enum BackendError {
         /// The revision asked for.
         revision: u64,
     },
-    /// The backend cannot do what was asked.
+    /// The backend does not support the operation.
     #[error("backend {backend} cannot {what}")]
     Unsupported {
         /// The backend.

@@ -105,6 +105,20 @@ impl Default for HelmBackendOptions {
 }
 
 /// Delivers components as Helm releases.
+///
+/// # Examples
+/// ```no_run
+/// # async fn read(client: kube::Client) -> Result<(), Box<dyn std::error::Error>> {
+/// use kubepkg_backend::v2::{Backend, ReleaseRequest};
+/// use kubepkg_backend::{HelmBackend, Placement};
+/// use kubepkg_source::Charts;
+///
+/// let helm = HelmBackend::new(client, Charts::new(Default::default())?.into(), Default::default());
+/// let placement = Placement { namespace: "shop".into(), release: "web".into() };
+/// println!("{:?}", helm.status(ReleaseRequest::new("shop", &placement)).await?.state.phase);
+/// # Ok(())
+/// # }
+/// ```
 pub struct HelmBackend {
     helm: Helm,
     records: Records,

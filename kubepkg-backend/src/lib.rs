@@ -34,3 +34,9 @@ pub use images::ImageRules;
 pub use redact::Redactor;
 pub use rollout::{Pruned, Rollout};
 pub use state::{Capabilities, Feature, Outcome, Phase, Record, State};
+
+/// Runs one reconciliation of one package. Without the `helm` feature, there are no reads to share.
+#[cfg(not(feature = "helm"))]
+pub async fn with_shared_reads<T>(reconciliation: impl Future<Output = T>) -> T {
+    reconciliation.await
+}

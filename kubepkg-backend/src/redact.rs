@@ -144,6 +144,14 @@ impl Redactor {
     }
 
     /// The text with every secret replaced by [`MASK`](Self::MASK).
+    ///
+    /// # Examples
+    /// ```
+    /// let mut secrets = kubepkg_backend::Redactor::default();
+    /// secrets.add(&serde_json::from_str(r#"{"password": "hunter2"}"#)?);
+    /// assert_eq!(secrets.redact("login hunter2 failed"), "login (secret) failed");
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn redact(&self, text: &str) -> String {
         // Matching the mask too keeps a second call from masking a part of it.
         let found = self
@@ -170,6 +178,8 @@ impl Redactor {
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
     use serde_json::json;
 
     use super::*;
@@ -225,6 +235,22 @@ mod tests {
             ),
         ] {
             assert_eq!(secrets.redact(text), masked);
+        }
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { cases: 256, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+        #[test]
+        fn no_spelling_of_a_secret_survives(secret in r#"[A-Z]{2}[A-Z0-9"\\&<é ]{0,12}[A-Z]{2}"#, around in "[a-z :]{0,8}") {
+            let mut secrets = Redactor::default();
+            secrets.add(json!({"a": [{"b": secret}]}).as_object().unwrap());
+            let quoted = json!(secret).to_string();
+            for spelling in [secret.as_str(), &quoted[1..quoted.len() - 1], &STANDARD.encode(&secret)] {
+                let masked = secrets.redact(&format!("{around} {spelling} {around}"));
+                prop_assert_eq!(&masked, &format!("{around} (secret) {around}"));
+                prop_assert_eq!(&secrets.redact(&masked), &masked);
+            }
         }
     }
 }

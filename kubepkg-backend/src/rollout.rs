@@ -13,7 +13,7 @@ pub struct Rollout {
     pub package: String,
     /// The UID of the Package object.
     pub uid: String,
-    /// The API group of the Package, which tells it from a namesake of another operator; empty if unknown.
+    /// The API group of the Package, to distinguish it from one of the same name under another operator; empty if unknown.
     pub group: String,
     /// The releases that the package has afterwards.
     pub wanted: BTreeSet<Placement>,

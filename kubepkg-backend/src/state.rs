@@ -14,7 +14,7 @@ pub enum Feature {
     Drift,
     /// It honours [`Rollout::keep_volumes`](crate::Rollout::keep_volumes) in every operation, and reports the volumes that it keeps.
     KeepVolumes,
-    /// It tells which CRDs an operation would write, so that a harmful change can be refused.
+    /// It lists the CRDs that an operation would write, so that a harmful change can be refused.
     CrdCheck,
     /// It honours [`Rollout::spared_crds`](crate::Rollout::spared_crds).
     SpareCrds,
@@ -53,7 +53,7 @@ impl Record {
     }
 }
 
-/// What a backend can do; data, so that nobody has to ask which backend it is.
+/// What a backend can do. Callers check this instead of its name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Capabilities {
     /// Rollbacks work. Without it a failed upgrade is always fixed forward.
@@ -103,7 +103,7 @@ pub struct State {
     pub package_revision: Option<u64>,
     /// The revisions that can be rolled back to, ascending.
     pub restorable: Vec<u64>,
-    /// For a person: why it is in this phase.
+    /// A human-readable reason for the phase.
     pub message: String,
 }
 

@@ -51,6 +51,20 @@ impl Recipe {
     ///
     /// # Errors
     /// The text is not a valid recipe.
+    ///
+    /// # Examples
+    /// ```
+    /// let recipe = kubepkg_build::Recipe::parse(".", "
+    /// apiVersion: kubepkg.dev/v1
+    /// kind: Recipe
+    /// metadata: {name: platform}
+    /// spec:
+    ///   version: 1.0.0
+    ///   package: {variants: [{name: default, requires: [{package: web}]}]}
+    /// ")?;
+    /// assert_eq!((recipe.name(), recipe.version()), ("platform", "1.0.0"));
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn parse(dir: impl AsRef<Path>, text: &str) -> Result<Self, BuildError> {
         let dir = dir.as_ref().to_owned();
         let document = Document::parse(&dir.join(FILE_NAME), text)?;

@@ -87,6 +87,17 @@ impl BuiltPackage {
 
 impl Builder {
     /// Builds the recipe in `dir`, renders its charts with their defaults and checks the package against the result.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn check() -> Result<(), kubepkg_build::BuildError> {
+    /// let builder = kubepkg_build::Builder::new(kubepkg_build::SourceOptions::default())?;
+    /// for error in builder.validate(std::path::Path::new("recipes/web")).await.errors {
+    ///     eprintln!("{error}");
+    /// }
+    /// # Ok(())
+    /// # }
+    /// ```
     pub async fn validate(&self, dir: &Path) -> Validation {
         let mut found = Validation::of(dir);
         match self.check(dir, &mut found).await {

@@ -47,7 +47,7 @@ pub async fn run(client: Client, group: ApiGroup, shutdown: impl Future<Output =
     Drafts::new(client, group).run(shutdown).await;
 }
 
-/// The draft controller, for an operator with pipeline functions of its own.
+/// The draft controller, for an operator with custom pipeline functions.
 #[must_use]
 pub struct Drafts(Context);
 

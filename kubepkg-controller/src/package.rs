@@ -6,6 +6,7 @@
 
 mod adoption;
 mod answer;
+mod approval;
 mod cache;
 mod cel;
 mod checks;
@@ -48,13 +49,14 @@ mod workloads;
 mod world;
 mod write;
 
+pub use approval::{Denial, Gate, GateRequest};
 #[expect(deprecated, reason = "released items keep their paths")]
 pub use compat::{Action, Decision, Observed, Question, decide, desired, preview, secrets, status};
 pub use context::Context;
 pub use desired::{ConfigurationError, Desired, DesiredComponent, desired_state};
 pub use error::Error;
 pub use events::Notice;
-pub use inputs::secret_values;
+pub use inputs::{ValueLayer, secret_values, value_layers};
 pub use platform::Platform;
 pub use preview::{Preview, PreviewError, PreviewRequest, predict};
 pub use report::{Next, Report, Retry, Settled};

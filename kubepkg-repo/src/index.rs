@@ -73,6 +73,16 @@ impl Index {
     ///
     /// # Errors
     /// The text is not an index, or an entry is inconsistent.
+    ///
+    /// # Examples
+    /// ```
+    /// use kubepkg_repo::Index;
+    ///
+    /// let index = Index::parse(b"kind: RepositoryIndex\npackages: {web: {description: A web server}}")?;
+    /// assert_eq!(index.package("web").map(|web| web.description()), Some("A web server"));
+    /// assert!(Index::parse(b"kind: Pod").is_err());
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn parse(bytes: &[u8]) -> Result<Self, IndexError> {
         Self::parse_hashed(bytes, &Digest::of(bytes))
     }

@@ -31,6 +31,19 @@ use crate::transport::{LocalFiles, Transport, Transports, redact_url};
 const REFETCH_AFTER: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(1)];
 
 /// Fetches repositories and decides whether to trust them.
+///
+/// # Examples
+/// ```no_run
+/// # async fn load(repository: kubepkg_api::v1::Repository) -> Result<(), Box<dyn std::error::Error>> {
+/// use kubepkg_repo::{Admission, Loader, Transports};
+/// use kubepkg_source::{Remote, SourceOptions};
+///
+/// let loader = Loader::new(Remote::new(SourceOptions::default())?, Transports::default(), Admission::default());
+/// let accepted = loader.fetch(&repository, jiff::Timestamp::now()).await?;
+/// println!("{} packages", accepted.index().packages().count());
+/// # Ok(())
+/// # }
+/// ```
 #[derive(Clone, Debug)]
 pub struct Loader {
     remote: Remote,

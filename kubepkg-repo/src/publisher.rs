@@ -42,7 +42,7 @@ struct Published {
 }
 
 impl<'a> Publisher<'a> {
-    /// Publishes at `oci://HOST/PATH`. What is there must be signed by one of `signers`, or under the given root.
+    /// Publishes at `oci://HOST/PATH`. An existing index must be signed by one of `signers`, or under the given root.
     pub fn new(remote: &'a Remote, url: &'a str, signers: &'a [&'a dyn Signer]) -> Self {
         Self {
             remote,
@@ -55,7 +55,7 @@ impl<'a> Publisher<'a> {
         }
     }
 
-    /// Verifies what is there with the keys in `trust` instead.
+    /// Verifies the existing index with the keys in `trust` instead.
     #[must_use]
     pub fn trusting(mut self, trust: RepositorySpec) -> Self {
         self.trust = Some(trust);

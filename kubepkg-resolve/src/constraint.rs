@@ -90,6 +90,14 @@ struct Comparator {
 }
 
 /// A set of versions.
+///
+/// # Examples
+/// ```
+/// let constraint: kubepkg_resolve::Constraint = ">=1.2 <2 || ^3".parse()?;
+/// assert!(constraint.matches(&"3.1.0".parse()?));
+/// assert!(!constraint.matches(&"2.0.0".parse()?));
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Constraint {
     groups: Vec<Vec<Comparator>>,
@@ -393,7 +401,7 @@ impl Constraint {
         })
     }
 
-    /// Tells why `version` does not satisfy the constraint: the reasons of all groups in order,
+    /// Explains why `version` does not satisfy the constraint: the reasons of all groups in order,
     /// the one about pre-releases once.
     ///
     /// # Errors

@@ -36,7 +36,14 @@ pub enum SatisfiesError {
 /// Whether `version` satisfies `constraint`.
 ///
 /// # Errors
-/// A text that cannot be read. The version is not looked at when the constraint is blank.
+/// The version or the constraint is invalid. The version is not parsed when the constraint is blank.
+///
+/// # Examples
+/// ```
+/// assert!(kubepkg_resolve::satisfies("1.16.2", "~1.16")?);
+/// assert!(!kubepkg_resolve::satisfies("1.17.0-rc.1", ">=1.16")?);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 pub fn satisfies(version: &str, constraint: &str) -> Result<bool, SatisfiesError> {
     if constraint.trim().is_empty() {
         return Ok(true);

@@ -53,7 +53,7 @@ pub struct SegmentError {
     pub segment: String,
 }
 
-/// How much [`Version::parse_uncoerced`] tells about a text that it refuses.
+/// How much detail [`Version::parse_uncoerced`] gives about an invalid version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Detail {
     /// What exactly is wrong.

@@ -63,12 +63,12 @@ struct IndexRecord {
 }
 
 impl ArchiveCache {
-    /// Opens the cache in a folder, which is made when missing. Archives together may take
+    /// Opens the cache in a directory, which is created if it is missing. Archives together may take
     /// `size_limit` bytes, a single one `archive_limit`.
     ///
     /// # Errors
     ///
-    /// The folder can't be made.
+    /// The directory cannot be created.
     pub fn open(root: &Path, size_limit: u64, archive_limit: u64) -> io::Result<Self> {
         for folder in ["charts", "versions", "indexes"] {
             std::fs::create_dir_all(root.join(folder))?;
@@ -86,7 +86,7 @@ impl ArchiveCache {
             .join(format!("sha256-{}.tgz", digest.hex()))
     }
 
-    /// The archive with this digest, when it is there and undamaged.
+    /// The archive with this digest, if it is cached and intact.
     pub fn archive(&self, digest: &Digest) -> Option<Verified> {
         let path = self.archive_path(digest);
         let file = std::fs::File::open(&path).ok()?;

@@ -56,7 +56,7 @@ impl Charts {
     ///
     /// # Errors
     ///
-    /// The cache folder can't be made, the mirror or the certificates can't be read.
+    /// The cache directory cannot be created, or the mirror or the certificates are invalid.
     pub fn new(options: SourceOptions) -> Result<Self, SourceError> {
         let fresh_for = options.unpinned_fresh_for;
         let remote = Remote::new(options)?;

@@ -105,6 +105,24 @@ impl CredentialError {
 }
 
 /// Where credentials come from.
+///
+/// # Examples
+/// ```
+/// use kubepkg_source::{Charts, Credential, CredentialError, CredentialSource, SourceOptions};
+///
+/// struct Token(String);
+///
+/// impl CredentialSource for Token {
+///     fn credential(&self, host: &str, _path: &str) -> Result<Option<Credential>, CredentialError> {
+///         Ok((host == "registry.example.org").then(|| Credential::IdentityToken(self.0.clone())))
+///     }
+/// }
+///
+/// let mut options = SourceOptions::default();
+/// options.credentials.push(std::sync::Arc::new(Token("made-up".into())));
+/// let charts = Charts::new(options)?;
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 pub trait CredentialSource: Send + Sync {
     /// The credential for a path of a registry or repository host, or `None` when this source has
     /// none. May block: it is called on a thread where that is allowed.
@@ -167,7 +185,7 @@ impl CredentialSource for InMemory {
     }
 }
 
-/// The credential helper of this system's own key chain, as Docker calls it, when its program is in one of the folders
+/// The credential helper for this system's keychain, under Docker's name for it, if its program is in one of the directories
 /// of `path` (the variable `PATH`).
 pub fn native_helper(path: Option<&OsStr>) -> Option<String> {
     let folders: Vec<PathBuf> = std::env::split_paths(path?).collect();
@@ -230,7 +248,7 @@ impl DockerConfig {
         Ok(InMemory { named, logins })
     }
 
-    /// The file that Docker itself reads, when it exists: `config.json` in the folder
+    /// The file that Docker reads, if it exists: `config.json` in the directory
     /// `docker_config` (the variable `DOCKER_CONFIG`) or else in `.docker` below `home`.
     pub fn usual(docker_config: Option<&Path>, home: Option<&Path>) -> Option<Self> {
         let folder = match docker_config {

@@ -36,7 +36,7 @@ impl Verified {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum DigestClaim {
-    /// The chart reference: a PackageSource, which a signed index may stand behind.
+    /// The chart reference in a PackageSource, which may come from a signed index.
     Reference,
     /// The repository's `index.yaml`.
     Index,

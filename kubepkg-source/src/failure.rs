@@ -29,11 +29,11 @@ pub enum Missing {
     Chart,
     /// The index has the chart, but not the version.
     Version,
-    /// The index leads to an archive that is not there.
+    /// The archive that the index names is missing.
     Archive,
     /// The registry has no manifest for the tag, or no such repository.
     Manifest,
-    /// The manifest leads to a blob that is not there.
+    /// A blob that the manifest names is missing.
     Blob,
     /// The web server has no such file.
     File,
@@ -181,7 +181,7 @@ pub enum Failure {
         /// The limit in bytes.
         limit: u64,
     },
-    /// The content has another digest than somebody said.
+    /// The content does not match the expected digest.
     #[error("digest mismatch at {url}: {claim} says {expected}, the content has {actual}")]
     Digest {
         /// The URL.
@@ -326,7 +326,7 @@ impl Failure {
         }
     }
 
-    /// What a person can do about it.
+    /// The suggested remedy.
     pub fn hint(&self) -> &'static str {
         match self.bare() {
             Self::Location(_) | Self::Scheme { .. } => {

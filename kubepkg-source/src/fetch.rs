@@ -25,7 +25,7 @@ pub struct FetchRequest {
     pub location: ChartLocation,
     /// Its name.
     pub name: String,
-    /// Its exact version; empty where versions are what is asked for.
+    /// Its exact version; empty when listing versions.
     pub version: String,
     /// The digest that the archive must have, when it is pinned.
     pub digest: Option<Digest>,
@@ -73,7 +73,7 @@ pub trait Fetch: Send + Sync {
     /// # Errors
     ///
     /// [`Failure::Missing`] when the server works and has no such chart, other failures otherwise;
-    /// whether they are worth another attempt is told by [`Failure::is_transient`].
+    /// [`Failure::is_transient`] says whether to retry them.
     async fn fetch(&self, request: &FetchRequest, cache: &Cache) -> Result<Fetched, Failure>;
 
     /// The versions of a chart that there are, from the highest down. The request has no version.
@@ -144,7 +144,7 @@ impl Cache {
         Self(cache.map(Arc::new))
     }
 
-    /// The archive with this digest, when it is there and undamaged.
+    /// The archive with this digest, if it is cached and intact.
     pub async fn archive(&self, digest: &Digest) -> Option<Fetched> {
         let digest = digest.clone();
         let archive = self

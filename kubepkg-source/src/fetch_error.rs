@@ -54,7 +54,7 @@ impl FetchError {
         self.failure.retry_after()
     }
 
-    /// What a person can do about it.
+    /// The suggested remedy.
     pub fn hint(&self) -> &'static str {
         self.failure.hint()
     }

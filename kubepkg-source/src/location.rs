@@ -17,7 +17,7 @@ use crate::reference::{OCI_SCHEME, OciReference, ReferenceError};
 #[derive(Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ChartLocation {
-    /// A Helm repository: the folder of an `index.yaml`.
+    /// A Helm repository: the directory of an `index.yaml`.
     Http(HttpLocation),
     /// A path in an OCI registry; each chart is a repository below it.
     Oci(OciLocation),
@@ -127,7 +127,7 @@ impl ChartLocation {
 }
 
 impl HttpLocation {
-    /// The folder of the index: ends with a slash, has no user information.
+    /// The directory of the index, with a trailing slash and no user information.
     pub fn base(&self) -> &Url {
         &self.base
     }

@@ -105,7 +105,7 @@ impl DockerConfig {
     ///
     /// # Errors
     ///
-    /// There is none, or the file or the helper does not let go of it.
+    /// There is no login, or it cannot be removed from the file or the helper.
     pub fn erase(&self, host: &str) -> Result<(), StoreError> {
         let mut config = self.table()?;
         let server = server(host);

@@ -8,7 +8,7 @@
 use crate::location::{ChartLocation, HttpLocation, LocationError};
 use crate::reference::{OCI_SCHEME, OciReference};
 
-/// The location in the mirror that stands for another location.
+/// The location of the copy in the mirror.
 ///
 /// # Errors
 ///
@@ -38,7 +38,7 @@ pub fn mirrored(
     ChartLocation::parse(&format!("oci://{}", parts.join("/")))
 }
 
-/// The reference in the mirror that stands for another reference, with the same tag and digest.
+/// The reference of the copy in the mirror, with the same tag and digest.
 ///
 /// # Errors
 ///

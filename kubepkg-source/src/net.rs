@@ -69,7 +69,7 @@ pub struct Net {
     redirects: usize,
 }
 
-/// What is asked for.
+/// The requested resource.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ContentKind {
     /// Text that may be compressed on the way.

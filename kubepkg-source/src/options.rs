@@ -15,7 +15,7 @@ use crate::tls::Tls;
 #[derive(Clone)]
 #[non_exhaustive]
 pub struct SourceOptions {
-    /// The folder of the cache; nothing is kept without one.
+    /// The cache directory; without one, nothing is cached.
     pub cache_dir: Option<PathBuf>,
     /// Bytes that cached archives may take together. Default: 2 GiB.
     pub cache_bytes: u64,
@@ -59,7 +59,7 @@ impl Default for SourceOptions {
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum SourceError {
-    /// The cache folder can't be made.
+    /// The cache directory cannot be created.
     #[error("failed to create the cache directory {}", path.display())]
     Cache {
         /// The folder.

@@ -48,6 +48,18 @@ pub struct Document {
 ///
 /// Every request retries transient failures within the [`Limits`], and fails with a [`FetchError`] that names the
 /// location. When reading, the digest of a reference takes precedence over its tag.
+///
+/// # Examples
+/// ```no_run
+/// # async fn digest() -> Result<(), Box<dyn std::error::Error>> {
+/// use kubepkg_source::{OciReference, Remote, SourceOptions};
+///
+/// let remote = Remote::new(SourceOptions::default())?;
+/// let manifest = remote.manifest(&OciReference::parse("oci://registry.example.org/charts/web:1.0.0")?).await?;
+/// println!("{}", manifest.digest());
+/// # Ok(())
+/// # }
+/// ```
 #[derive(Clone)]
 pub struct Remote {
     pub(crate) oci: Arc<OciRegistry>,

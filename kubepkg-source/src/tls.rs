@@ -10,7 +10,7 @@ pub struct Tls {
     pub authorities: Vec<u8>,
     /// A client certificate, its chain and its key, in PEM, one after the other.
     pub identity: Option<Vec<u8>>,
-    /// Takes every certificate. Whoever sits between can read and change everything: for tests only.
+    /// Accepts every certificate, which allows interception. For tests only.
     pub insecure: bool,
 }
 

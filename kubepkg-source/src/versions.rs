@@ -11,7 +11,7 @@ use kubepkg_resolve::{Constraint, ConstraintError, Version};
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum SelectError {
-    /// The text is neither a version that is there nor a constraint.
+    /// The text is neither an available version nor a constraint.
     #[error(transparent)]
     Constraint(#[from] ConstraintError),
     /// Nothing satisfies it.

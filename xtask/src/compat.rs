@@ -25,7 +25,11 @@ const RELEASED: &[&str] = &[
 /// Released crates that re-export their items from the crates that those moved to.
 const MOVED: &[(&str, &[&str])] = &[
     ("kubepkg-cli", &["kubepkg-commands", "kubepkg-client"]),
-    ("kubepkg-operator", &["kubepkg-runtime"]),
+    (
+        "kubepkg-operator",
+        &["kubepkg-runtime", "kubepkg-distribution"],
+    ),
+    ("kubepkg-runtime", &["kubepkg-distribution"]),
 ];
 
 /// Compares every released crate with its current version, whose documentation must have no warnings.

@@ -24,6 +24,7 @@ mod recording;
 mod run;
 mod schemas;
 mod simulate;
+mod starter;
 mod suite;
 mod tidy;
 mod tools;
@@ -64,7 +65,9 @@ enum Command {
     Ci,
     /// Generates the reference pages and builds the manual into `target/book`.
     Docs,
-    /// Packages and verifies the crates, then builds a consumer from the packages and from the Git URL.
+    /// Writes a project with a command line and an operator under your own name.
+    NewDistribution(starter::Arguments),
+    /// Packages and verifies the crates, then tests a new distribution built from the packages and from the Git URL.
     Package {
         /// Skips building each crate on its own, which takes most of the time.
         #[arg(long)]
@@ -244,6 +247,7 @@ fn main() -> ExitCode {
         Command::Bench {
             what: Subject::Target(arguments),
         } => bench::target(&arguments),
+        Command::NewDistribution(arguments) => starter::run(&arguments),
         Command::Image(arguments) => image::run(&arguments),
         Command::Peers { filter } => suite::peers(filter),
         Command::Compat => compat::check(),

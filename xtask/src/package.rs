@@ -1,7 +1,7 @@
 //! `cargo xtask package`: packages the crates and uses them as a vendor would.
 //!
-//! The consumer is a copy of `examples/distribution` outside the workspace, on the latest Kubernetes version. It is built and
-//! run twice: from the packaged crates, and from the repository's Git URL.
+//! The consumer is what `new-distribution` writes. Its test runs twice: with the packaged crates, and with those at the
+//! repository's Git URL.
 
 use std::fmt::Write as _;
 use std::fs;
@@ -10,10 +10,8 @@ use std::path::Path;
 use flate2::read::GzDecoder;
 
 use crate::compat::published;
-use crate::run::{Failure, Result, built, cargo, file, json, output, root, run};
-use crate::tidy;
-
-const EXAMPLE: &str = "example-distribution";
+use crate::run::{Failure, Result, built, cargo, file, output, root, run};
+use crate::starter::{self, Origin};
 
 pub(crate) fn check(no_verify: bool) -> Result<()> {
     let crates: Vec<String> = published(root())?.into_keys().collect();
@@ -36,85 +34,42 @@ pub(crate) fn check(no_verify: bool) -> Result<()> {
         let unpacked = scratch.path().join(stem);
         let _ = writeln!(patches, "{name}.path = '{}'", unpacked.display());
     }
-    consume(&(manifest("")? + &patches), &target)?;
+    consume(&Origin::Registry, &patches, &target)?;
     consume(
-        &manifest(&format!(", git = 'file://{}'", root().display()))?,
+        &Origin::Git(&format!("file://{}", root().display())),
+        "",
         &target,
     )
 }
 
-/// The example's manifest without the workspace; `source` is added to each dependency on a kubepkg crate.
-fn manifest(source: &str) -> Result<String> {
-    let metadata = json(&output(
-        cargo().args(["metadata", "--no-deps", "--format-version=1"]),
-        "",
-    )?)?;
-    let packages = metadata["packages"].as_array().into_iter().flatten();
-    let dependencies = packages
-        .filter(|package| package["name"] == EXAMPLE)
-        .filter_map(|package| package["dependencies"].as_array())
-        .flatten()
-        .filter(|dependency| dependency["kind"].is_null());
-    let mut manifest = format!(
-        "[package]\nname = '{EXAMPLE}'\nversion = '7.0.0'\nedition = '2024'\n[dependencies]\n"
-    );
-    for dependency in dependencies {
-        let [name, version, defaults] =
-            ["name", "req", "uses_default_features"].map(|key| &dependency[key]);
-        let features = if name == "k8s-openapi" {
-            "['latest']".to_owned()
-        } else {
-            dependency["features"].to_string()
-        };
-        let source = if dependency["path"].is_null() {
-            ""
-        } else {
-            source
-        };
-        let _ = writeln!(
-            manifest,
-            "{name} = {{ version = {version}, default-features = {defaults}, features = {features}{source} }}"
-        );
-    }
-    Ok(manifest)
-}
-
-fn consume(manifest: &str, target: &Path) -> Result<()> {
-    let scratch =
-        tempfile::tempdir().map_err(file("create a directory for", Path::new(EXAMPLE)))?;
-    let example = root().join("examples/distribution");
-    for source in tidy::files(&example)? {
-        let copy = scratch
-            .path()
-            .join(source.strip_prefix(&example).unwrap_or(&source));
-        fs::create_dir_all(copy.with_file_name(""))
-            .and_then(|()| fs::copy(&source, &copy))
-            .map_err(file("write", &copy))?;
-    }
-    fs::write(scratch.path().join("Cargo.toml"), manifest)
-        .and_then(|()| fs::copy(root().join("Cargo.lock"), scratch.path().join("Cargo.lock")))
-        .map_err(file("write to", scratch.path()))?;
+fn consume(origin: &Origin<'_>, patches: &str, target: &Path) -> Result<()> {
+    let scratch = tempfile::tempdir().map_err(file("create a directory for", target))?;
+    starter::write("sky-line", "packages.sky.example", scratch.path(), origin)?;
+    let manifest = scratch.path().join("Cargo.toml");
+    fs::read_to_string(&manifest)
+        .and_then(|text| fs::write(&manifest, text + patches))
+        .map_err(file("edit", &manifest))?;
     let in_consumer = |arguments: &[&str]| {
         let mut command = cargo();
         command
             .current_dir(&scratch)
             .env("CARGO_TARGET_DIR", target)
-            .env_remove("K8S_OPENAPI_ENABLED_VERSION");
-        output(command.args(arguments), "")
+            .env_remove("K8S_OPENAPI_ENABLED_VERSION")
+            .args(arguments);
+        command
     };
+    run(&mut in_consumer(&["test"]), "")?;
     let mut problems = Vec::new();
-    if in_consumer(&["tree"])?.contains("kubepkg-sandbox") {
-        problems.push("it compiles the sandbox".to_owned());
+    if output(&mut in_consumer(&["tree", "--no-default-features"]), "")?.contains("kubepkg-sandbox")
+    {
+        problems.push("its operator compiles the sandbox".to_owned());
     }
-    for (program, argument, expected) in [
-        ("cli", "--help", "Usage: acme"),
-        ("operator", "crds", "group: packages.acme.example"),
-    ] {
-        if !in_consumer(&["run", "--bin", program, "--", argument])?.contains(expected) {
-            problems.push(format!(
-                "`{program} {argument}` does not print {expected:?}"
-            ));
-        }
+    let crds = output(
+        &mut in_consumer(&["run", "--bin=sky-line-operator", "crds"]),
+        "",
+    )?;
+    if !crds.contains("group: packages.sky.example") {
+        problems.push("its CRDs are not in its own group".to_owned());
     }
     Failure::unless_empty("the consumer is wrong", &problems)
 }

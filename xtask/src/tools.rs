@@ -17,15 +17,24 @@ pub(crate) struct Tool(&'static str, &'static [Source]);
 #[derive(Clone, Copy, Debug)]
 enum Source {
     Debian(&'static str),
+    /// A Debian package with the libraries that this machine lacks, and the path of its program.
+    DebianLinked(&'static str, &'static str),
     Conda(&'static str),
     Cargo(&'static str),
 }
-use Source::{Cargo, Conda, Debian};
+use Source::{Cargo, Conda, Debian, DebianLinked};
 
 /// What the tests run, besides the control plane.
 pub(crate) const FOR_TESTS: &[Tool] = &[
     Tool("docker-registry", &[Debian("docker-registry")]),
     Tool("promtool", &[Debian("prometheus"), Conda("prometheus")]),
+    Tool(
+        "chromium-headless-shell",
+        &[DebianLinked(
+            "chromium-headless-shell",
+            "usr/lib/chromium/chromium-headless-shell",
+        )],
+    ),
     Tool("git", &[Conda("git")]),
     Tool("openssl", &[Conda("openssl")]),
     Tool("skopeo", &[Conda("skopeo=1")]),
@@ -139,6 +148,20 @@ impl Source {
             Debian(package) => {
                 unpack_debian("download", package, prefix)?;
                 return Ok(prefix.join("usr/bin"));
+            }
+            DebianLinked(package, program) => {
+                unpack_debian(WITH_DEPENDENCIES, package, prefix)?;
+                let script = r#"
+                    mkdir -p bin
+                    libraries=$(find "$PWD" -name '*.so*' -printf '%h\n' | sort -u | paste -sd:)
+                    printf '#!/bin/sh\nLD_LIBRARY_PATH="%s" exec "%s" "$@"\n' "$libraries" "$PWD/$1" > "bin/${1##*/}"
+                    chmod +x "bin/${1##*/}""#;
+                run(
+                    Command::new("sh")
+                        .args(["-ec", script, "sh", program])
+                        .current_dir(prefix),
+                    "",
+                )?;
             }
             Conda(package) => run(
                 Command::new("micromamba")

@@ -128,8 +128,8 @@ spec:
                       description: The component became ready in this revision.
                       type: boolean
                     startedAt:
-                      description: When this revision began to apply the component;
-                        its timeout counts from here.
+                      description: Not set by the operator. A timeout counts from
+                        the start that the release records.
                       format: date-time
                       type: string
                   required:
@@ -155,11 +155,11 @@ spec:
                 description: |-
                   Phase of the revision; absent right after its creation, which counts as Applying.
 
-                  Pending: Recorded, nothing done yet.
+                  Pending: Never set by the operator, which treats it as Applying.
                   Applying: Being applied.
                   Applied: Applied; every component was ready.
                   Failed: Failed to apply.
-                  RolledBack: Failed and rolled back.
+                  RolledBack: Never set by the operator, which treats it as Failed. A rollback is a revision of its own.
                   Superseded: Was applied; a later revision took its place.
                 enum:
                 - Pending
@@ -293,8 +293,8 @@ spec:
                       description: The component became ready in this revision.
                       type: boolean
                     startedAt:
-                      description: When this revision began to apply the component;
-                        its timeout counts from here.
+                      description: Not set by the operator. A timeout counts from
+                        the start that the release records.
                       format: date-time
                       type: string
                   required:
@@ -320,11 +320,11 @@ spec:
                 description: |-
                   Phase of the revision; absent right after its creation, which counts as Applying.
 
-                  Pending: Recorded, nothing done yet.
+                  Pending: Never set by the operator, which treats it as Applying.
                   Applying: Being applied.
                   Applied: Applied; every component was ready.
                   Failed: Failed to apply.
-                  RolledBack: Failed and rolled back.
+                  RolledBack: Never set by the operator, which treats it as Failed. A rollback is a revision of its own.
                   Superseded: Was applied; a later revision took its place.
                 enum:
                 - Pending
@@ -458,8 +458,8 @@ spec:
                       description: The component became ready in this revision.
                       type: boolean
                     startedAt:
-                      description: When this revision began to apply the component;
-                        its timeout counts from here.
+                      description: Not set by the operator. A timeout counts from
+                        the start that the release records.
                       format: date-time
                       type: string
                   required:
@@ -485,11 +485,11 @@ spec:
                 description: |-
                   Phase of the revision; absent right after its creation, which counts as Applying.
 
-                  Pending: Recorded, nothing done yet.
+                  Pending: Never set by the operator, which treats it as Applying.
                   Applying: Being applied.
                   Applied: Applied; every component was ready.
                   Failed: Failed to apply.
-                  RolledBack: Failed and rolled back.
+                  RolledBack: Never set by the operator, which treats it as Failed. A rollback is a revision of its own.
                   Superseded: Was applied; a later revision took its place.
                 enum:
                 - Pending

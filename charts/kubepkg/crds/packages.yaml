@@ -337,11 +337,11 @@ spec:
                       description: |-
                         Phase of the revision.
 
-                        Pending: Recorded, nothing done yet.
+                        Pending: Never set by the operator, which treats it as Applying.
                         Applying: Being applied.
                         Applied: Applied; every component was ready.
                         Failed: Failed to apply.
-                        RolledBack: Failed and rolled back.
+                        RolledBack: Never set by the operator, which treats it as Failed. A rollback is a revision of its own.
                         Superseded: Was applied; a later revision took its place.
                       enum:
                       - Pending
@@ -724,11 +724,11 @@ spec:
                       description: |-
                         Phase of the revision.
 
-                        Pending: Recorded, nothing done yet.
+                        Pending: Never set by the operator, which treats it as Applying.
                         Applying: Being applied.
                         Applied: Applied; every component was ready.
                         Failed: Failed to apply.
-                        RolledBack: Failed and rolled back.
+                        RolledBack: Never set by the operator, which treats it as Failed. A rollback is a revision of its own.
                         Superseded: Was applied; a later revision took its place.
                       enum:
                       - Pending
@@ -1111,11 +1111,11 @@ spec:
                       description: |-
                         Phase of the revision.
 
-                        Pending: Recorded, nothing done yet.
+                        Pending: Never set by the operator, which treats it as Applying.
                         Applying: Being applied.
                         Applied: Applied; every component was ready.
                         Failed: Failed to apply.
-                        RolledBack: Failed and rolled back.
+                        RolledBack: Never set by the operator, which treats it as Failed. A rollback is a revision of its own.
                         Superseded: Was applied; a later revision took its place.
                       enum:
                       - Pending

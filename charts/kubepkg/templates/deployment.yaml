@@ -44,7 +44,9 @@ spec:
             - --leader-elect
             - --leader-elect-namespace={{ .Release.Namespace }}
             - --api-group={{ .Values.apiGroup }}
-            - --backend={{ .Values.backend }}
+            {{- with .Values.backend }}
+            - --backend={{ . }}
+            {{- end }}
             - --package-workers={{ .Values.packageWorkers }}
             {{- if ne $metricsPort 8080 }}
             - --metrics-bind-address=:{{ $metricsPort }}

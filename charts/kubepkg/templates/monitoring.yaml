@@ -1,4 +1,5 @@
 {{- $metrics := .Values.metrics }}
+{{- $prefix := printf "%s_" ($metrics.prefix | default "kubepkg") }}
 {{- if $metrics.service }}
 ---
 apiVersion: v1
@@ -32,7 +33,7 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata: {{- include "kubepkg.metadata" (list . "operator" $metrics.prometheusRule.labels) | nindent 2 }}
-spec: {{- .Files.Get "files/alerts.yaml" | replace "> 604800" (printf "> %d" $seconds) | trim | nindent 2 }}
+spec: {{- .Files.Get "files/alerts.yaml" | replace "kubepkg_" $prefix | replace "> 604800" (printf "> %d" $seconds) | trim | nindent 2 }}
 {{- end }}
 {{- if $metrics.dashboard.enabled }}
 ---
@@ -40,5 +41,5 @@ apiVersion: v1
 kind: ConfigMap
 metadata: {{- include "kubepkg.metadata" (list . "dashboard" $metrics.dashboard.labels) | nindent 2 }}
 data:
-  kubepkg.json: | {{- .Files.Get "files/dashboard.json" | trim | nindent 4 }}
+  kubepkg.json: | {{- .Files.Get "files/dashboard.json" | replace "kubepkg_" $prefix | trim | nindent 4 }}
 {{- end }}

@@ -1,5 +1,5 @@
-{{- if and (not .Values.clusterAdmin) (has .Values.backend (list "helm" "werf")) }}
-{{- fail (printf "the %s backend creates whatever charts contain: set clusterAdmin=true, or use the flux or argo backend" .Values.backend) }}
+{{- if and (not .Values.clusterAdmin) (has .Values.backend (list "" "helm" "werf")) }}
+{{- fail (printf "the %s backend creates whatever charts contain: set clusterAdmin=true, or use the flux or argo backend" (.Values.backend | default "helm")) }}
 {{- end }}
 {{- $name := printf "%s:%s" .Release.Namespace .Release.Name -}}
 apiVersion: v1

@@ -161,6 +161,9 @@ pub enum ClientError {
         /// The package that carries the plan.
         leader: String,
     },
+    /// There is no usable kubeconfig, or a client cannot be created.
+    #[error("cannot connect")]
+    Connect(#[source] Box<dyn std::error::Error + Send + Sync>),
 }
 
 pub(crate) fn failed(action: impl Into<String>) -> impl FnOnce(kube::Error) -> ClientError {

@@ -22,6 +22,7 @@ use kubepkg_plan::{Outage, Terms};
 use kubepkg_repo::Catalog;
 
 pub use proposal::{Proposal, Resolved};
+pub(crate) use query::read_defaults;
 pub use query::{DefaultValues, Details, Outdated};
 pub use refusal::PlanError;
 pub use step::{Action, Origin, Plan, Request, Step, Why, Write};

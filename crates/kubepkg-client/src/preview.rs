@@ -167,7 +167,7 @@ impl<'a> Previewer<'a> {
                 &moving,
                 &[],
             );
-            let preview = match Box::pin(predict(&self.context, request)).await {
+            let preview = match self.predict(request).await {
                 // The operator may read what this user may not.
                 Err(PreviewError::Refused(why)) if !why.contains("forbidden") => {
                     return Err(RollbackError::Blocked {
@@ -202,13 +202,18 @@ impl<'a> Previewer<'a> {
             if options.keep_volumes {
                 request.package.spec.volume_policy = Some(VolumePolicy::Retain);
             }
-            let preview = Box::pin(predict(&self.context, request)).await;
+            let preview = self.predict(request).await;
             diffs.push(
                 self.objects(&package.name_any(), preview.map_err(|error| chain(&error)))
                     .await,
             );
         }
         Ok(diffs)
+    }
+
+    async fn predict(&self, mut request: PreviewRequest) -> Result<Preview, PreviewError> {
+        request.backend = Some(self.installer.profile.backend.clone());
+        Box::pin(predict(&self.context, request)).await
     }
 
     fn check_backend(&self) -> Result<(), ClientError> {
@@ -303,8 +308,6 @@ impl<'a> Previewer<'a> {
             .map(|other| other.name.as_str());
         let request = PreviewRequest::revision(package, source, resolved.shape.clone());
         let request = self.among(request, &moving.collect(), proposal.packages());
-        Box::pin(predict(&self.context, request))
-            .await
-            .map_err(|error| chain(&error))
+        self.predict(request).await.map_err(|error| chain(&error))
     }
 }

@@ -40,6 +40,60 @@ impl Cluster {
         attach(&mut tree, &mut inspect(self, &helm, &view, &seen).await);
         Ok(tree)
     }
+
+    /// The status of the cluster: how many packages are ready, and the tree of each one that is not, or that has something to report.
+    ///
+    /// # Errors
+    /// [`ClientError::Request`].
+    pub async fn overview(&self) -> Result<Node, ClientError> {
+        let (view, warnings) = self.inventory().await?;
+        let (helm, names) = (
+            Helm::new(self.client(), HelmOptions::default()),
+            view.packages.keys().map(String::as_str).collect::<Vec<_>>(),
+        );
+        let mut children = pending(self, &helm, &view, &names).await;
+        let ready: Vec<_> = view
+            .packages
+            .iter()
+            .filter(|(_, package)| is_ready(package))
+            .collect();
+        let unexpanded = ready
+            .iter()
+            .map(|(name, _)| requirements(&view, name, MAX_DEPTH, &mut BTreeSet::new()));
+        children.extend(unexpanded.filter(|node| !node.children.is_empty()));
+        children.extend(
+            warnings
+                .iter()
+                .map(|warning| Node::new("Warning", "unreadable", Some(false), warning)),
+        );
+        let message = format!("{} of {} packages are ready", ready.len(), names.len());
+        let is_ready = ready.len() == names.len() && warnings.is_empty();
+        Ok(Node {
+            children,
+            ..Node::new("Cluster", self.group().as_str(), Some(is_ready), message)
+        })
+    }
+}
+
+impl Inventory {
+    /// The trees of what these packages require; without names, those of the packages that nothing requires.
+    /// A package is expanded only once.
+    pub fn requirement_trees(&self, names: &[&str]) -> Vec<Node> {
+        fn prune(node: &mut Node) {
+            node.children
+                .retain(|child| matches!(child.kind.as_str(), "Package" | "Capability"));
+            node.children.iter_mut().for_each(prune);
+        }
+        let all = self.requirers_first(self.packages.keys().map(String::as_str));
+        let (mut seen, mut trees) = (BTreeSet::new(), Vec::new());
+        for name in if names.is_empty() { &all } else { names } {
+            if !names.is_empty() || !seen.contains(name) {
+                trees.push(requirements(self, name, 0, &mut seen));
+            }
+        }
+        trees.iter_mut().for_each(prune);
+        trees
+    }
 }
 
 /// The trees of the unready ones among `names`. Each package is expanded once, and ready ones are not inspected.

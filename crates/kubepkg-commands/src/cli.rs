@@ -6,6 +6,7 @@ use std::process::ExitCode;
 use kubepkg_api::ApiGroup;
 use kubepkg_api::v1::RepositorySpec;
 use kubepkg_build::builtin::oam::ApplicationSource;
+use kubepkg_distribution::Distribution;
 
 use crate::exit::Exit;
 use crate::extensions::Extensions;
@@ -13,7 +14,7 @@ use crate::options::{ExtraCommand, Options};
 use crate::out::{Color, Out};
 use crate::program::Program;
 
-/// A command line. The default is `kubepkg` itself.
+/// A command line. Make it from a [`Distribution`], or with the methods here. The default is `kubepkg` itself.
 #[derive(Debug, Default)]
 #[must_use]
 pub struct Cli {
@@ -23,10 +24,27 @@ pub struct Cli {
 
 impl From<Options> for Cli {
     fn from(options: Options) -> Self {
+        let extensions = Distribution::new(&options.name, &options.version).into();
         Self {
             options,
-            extensions: Extensions::default(),
+            extensions,
         }
+    }
+}
+
+impl From<Distribution> for Cli {
+    fn from(distribution: Distribution) -> Self {
+        let name = &distribution.name;
+        let image = if distribution.image.is_some() {
+            ""
+        } else {
+            " --image REF"
+        };
+        let mut cli = Self::new(name, &distribution.version)
+            .group(distribution.group.clone())
+            .install_hint(format!("{name} bootstrap{image}"));
+        cli.extensions.distribution = distribution;
+        cli
     }
 }
 
@@ -74,13 +92,13 @@ impl Cli {
 
     /// Sets the index transports, by URL scheme.
     pub fn transports(mut self, transports: kubepkg_repo::Transports) -> Self {
-        self.extensions.transports = transports;
+        self.extensions.distribution.transports = transports;
         self
     }
 
     /// Sets the admission policy. Give the operator the same one, so that plans match its selection.
     pub fn admission(mut self, admission: kubepkg_repo::Admission) -> Self {
-        self.extensions.admission = admission;
+        self.extensions.distribution.admission = admission;
         self
     }
 
@@ -93,7 +111,7 @@ impl Cli {
 
     /// Sets the functions that the pipelines of drafts may use.
     pub fn functions(mut self, functions: kubepkg_draft::Functions) -> Self {
-        self.extensions.functions = functions;
+        self.extensions.distribution.functions = functions;
         self
     }
 
@@ -107,7 +125,10 @@ impl Cli {
     /// Adds a default repository. Defaults apply when there is no kubeconfig or the cluster has no Repository;
     /// `install` then adds them to the cluster.
     pub fn default_repository(mut self, name: impl Into<String>, spec: RepositorySpec) -> Self {
-        self.extensions.repositories.push((name.into(), spec));
+        self.extensions
+            .distribution
+            .repositories
+            .insert(name.into(), spec);
         self
     }
 

@@ -1,19 +1,34 @@
 //! The libraries' extension points, as a distribution configured them.
 
-use kubepkg_api::v1::{Repository, RepositorySpec};
+use kubepkg_api::v1::Repository;
 use kubepkg_api::{ApiGroup, Kind as _};
+use kubepkg_distribution::Distribution;
 
-/// The settings of a distribution beyond its [`Options`](crate::Options).
+/// The settings of a distribution beyond its [`Options`](crate::Options). It dereferences to those that the operator shares.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Extensions {
-    pub(crate) transports: kubepkg_repo::Transports,
-    pub(crate) admission: kubepkg_repo::Admission,
+    pub(crate) distribution: Distribution,
     pub(crate) plugins: kubepkg_build::Plugins,
     pub(crate) applications: kubepkg_oam::Registry,
-    pub(crate) functions: kubepkg_draft::Functions,
-    pub(crate) repositories: Vec<(String, RepositorySpec)>,
     pub(crate) hidden: Vec<String>,
     pub(crate) about: Option<String>,
+}
+
+impl std::ops::Deref for Extensions {
+    type Target = Distribution;
+
+    fn deref(&self) -> &Distribution {
+        &self.distribution
+    }
+}
+
+impl From<Distribution> for Extensions {
+    fn from(distribution: Distribution) -> Self {
+        Self {
+            distribution,
+            ..Self::default()
+        }
+    }
 }
 
 impl Extensions {

@@ -17,6 +17,7 @@ mod exit;
 mod extensions;
 #[cfg(test)]
 mod fixtures;
+mod help;
 mod listing;
 mod network;
 mod options;
@@ -44,6 +45,7 @@ pub use exit::Exit;
 #[allow(deprecated, reason = "released path")]
 pub use kubepkg_client::View;
 pub use kubepkg_client::{Inventory, Listed, RollbackError};
+pub use kubepkg_distribution::Distribution;
 pub use network::ChartError;
 pub use options::{ExtraCommand, Options};
 pub use out::{Color, Label, Out};

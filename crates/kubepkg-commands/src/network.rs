@@ -7,12 +7,13 @@ use std::sync::Arc;
 
 use clap::Args;
 use kubepkg_charts::Repositories;
+use kubepkg_distribution::Distribution;
 use kubepkg_source::{Charts, DockerConfig, SourceOptions, native_helper};
 
 pub use error::ChartError;
 
 /// Options of everything that asks a server.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub(crate) struct Network {
     /// Trust the certificate authorities in this PEM file, in addition to the system's
     #[arg(long, global = true, value_name = "FILE")]
@@ -43,12 +44,17 @@ pub(crate) struct Network {
 }
 
 impl Network {
-    pub(crate) fn charts(&self) -> Result<Charts, ChartError> {
-        Ok(Charts::new(self.options().map_err(|error| *error)?)?)
+    pub(crate) fn charts(&self, distribution: &Distribution) -> Result<Charts, ChartError> {
+        Ok(Charts::new(
+            self.options(distribution).map_err(|error| *error)?,
+        )?)
     }
 
     /// The error is boxed so that `?` converts it to a `CliError`.
-    pub(crate) fn options(&self) -> Result<SourceOptions, Box<ChartError>> {
+    pub(crate) fn options(
+        &self,
+        distribution: &Distribution,
+    ) -> Result<SourceOptions, Box<ChartError>> {
         let mut options = SourceOptions::default();
         options.plain_http = self.plain_http;
         options.tls.insecure = self.insecure_skip_tls_verify;
@@ -73,6 +79,9 @@ impl Network {
                 .push(Arc::new(usual.or_native(native())));
         }
         options.credentials.push(Arc::new(self.repositories()?));
+        options
+            .credentials
+            .extend_from_slice(&distribution.credentials);
         Ok(options)
     }
 

@@ -13,6 +13,7 @@ use crate::context::Context;
 use crate::error::CliError;
 use crate::exit::Exit;
 use crate::extensions::Extensions;
+use crate::help;
 use crate::options::Options;
 use crate::out::{Color, Out};
 use crate::report::Report;
@@ -50,9 +51,7 @@ impl Program<'_> {
         arguments: impl IntoIterator<Item = OsString>,
         out: impl FnOnce(Color) -> Out,
     ) -> (Exit, Out) {
-        let matches = match self
-            .root()
-            .subcommands(self.commands())
+        let matches = match help::grouped(self.root().subcommands(self.commands()))
             .try_get_matches_from(arguments)
         {
             Ok(matches) => matches,
@@ -84,11 +83,11 @@ impl Program<'_> {
 
     /// Without hidden commands, which completion scripts would otherwise include.
     pub(crate) fn visible_command(self) -> clap::Command {
-        self.root().subcommands(
-            self.commands()
-                .into_iter()
-                .filter(|command| !command.is_hide_set()),
-        )
+        let visible = self
+            .commands()
+            .into_iter()
+            .filter(|command| !command.is_hide_set());
+        help::grouped(self.root().subcommands(visible))
     }
 
     fn root(self) -> clap::Command {
@@ -104,6 +103,7 @@ impl Program<'_> {
 
     fn commands(self) -> Vec<clap::Command> {
         let built_in = Command::augment_subcommands(clap::Command::default());
+        let built_in = help::with_defaults(built_in, self.extensions);
         let extra: Vec<_> = self
             .options
             .extra
@@ -187,7 +187,9 @@ impl Program<'_> {
                 };
                 Box::pin(cmd::sandbox::run(command, &execute, extensions, context)).await
             }
-            Command::Chart(arguments) => Box::pin(cmd::chart::run(arguments, context)).await,
+            Command::Chart(arguments) => {
+                Box::pin(cmd::chart::run(arguments, extensions, context)).await
+            }
             Command::Version => {
                 context.out.result(&options.version)?;
                 Ok(Exit::Done)
@@ -271,6 +273,17 @@ mod tests {
     #[test]
     fn the_command_line_is_consistent() {
         command().debug_assert();
+    }
+
+    #[test]
+    fn only_general_commands_are_left_for_the_last_group() {
+        let help = command().render_help().to_string();
+        let (_, other) = help.split_once("Other commands:\n").unwrap();
+        let lines = other.lines().take_while(|line| !line.is_empty());
+        let names: Vec<_> = lines
+            .filter_map(|line| line.split_whitespace().next())
+            .collect();
+        assert_eq!(names, ["version", "completions", "help"]);
     }
 
     #[test]

@@ -3,19 +3,20 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use kubepkg_build::{BuildError, Builder};
+use kubepkg_build::{BuildError, Builder, BuiltPackage, Recipe};
 
 use crate::context::Context;
 use crate::error::CliError;
 use crate::extensions::Extensions;
 use crate::network::Network;
+use crate::progress::during;
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct Settings {
     /// Take pinned sources from the files in this directory, matched by SHA-256
     #[arg(long, value_name = "DIR")]
     source_dir: Vec<PathBuf>,
-    /// Cache of downloaded sources [default: kubepkg in the user's cache directory]
+    /// Cache of downloaded sources [default: one in the user's cache directory]
     #[arg(long, value_name = "DIR")]
     cache_dir: Option<PathBuf>,
     /// Time limit for each run of a plugin or cosign
@@ -31,7 +32,7 @@ impl Settings {
         extensions: &Extensions,
         context: &Context,
     ) -> Result<Builder, CliError> {
-        let mut options = self.network.options()?;
+        let mut options = self.network.options(extensions)?;
         options.cache_dir = self.cache_dir.clone().or_else(default_cache);
         // A new pin must describe what the server has now.
         options.unpinned_fresh_for = Duration::ZERO;
@@ -44,6 +45,16 @@ impl Settings {
             .iter()
             .try_fold(builder, Builder::with_source_dir)?)
     }
+}
+
+/// Builds a recipe, and shows that it does.
+pub(crate) async fn build(
+    builder: &Builder,
+    recipe: &Recipe,
+    context: &mut Context,
+) -> Result<BuiltPackage, CliError> {
+    let label = format!("building {}", recipe.name());
+    Ok(during(&label, &mut context.out, builder.build(recipe)).await?)
 }
 
 /// `None` if the user has no writable cache directory.

@@ -205,9 +205,12 @@ fn plan(report: &mut Report, error: &PlanError, name: &str) {
                     format!("PackageSource {package} comes from {repository}")
                 }
             });
-            report.tries.push(match why {
-                Why::Requested => format!("{name} install {package}"),
-                Why::Required { .. } => format!("kubectl edit packagesource {package}"),
+            report.tries.push(match (why, origin) {
+                (Why::Required { .. }, Origin::Local) => {
+                    format!("kubectl edit packagesource {package}")
+                }
+                (Why::Required { .. }, _) => format!("{name} show {package}"),
+                (Why::Requested, _) => format!("{name} install {package}"),
             });
         }
         PlanError::NoVariant {

@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use clap::Args;
 use kubepkg_api::v1::{Repository, RepositorySpec};
 use kubepkg_api::{Kind as _, PackageName, Trust};
-use kubepkg_client::Repositories;
+use kubepkg_client::{Installer, Repositories};
+use kubepkg_distribution::Distribution;
 use kubepkg_repo::{AllowedRegistries, Catalog, Loader, PublicKey, redact_url};
 use kubepkg_source::{Remote, SourceOptions};
 
@@ -56,11 +57,32 @@ impl TrustArgs {
     }
 }
 
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub(crate) struct PolicyArgs {
     /// Consider only versions whose artifacts are in this registry, like the operator's flag (repeatable)
     #[arg(long, value_name = "HOST[/PATH]")]
     allowed_registry: Vec<String>,
+}
+
+impl Context {
+    /// The cluster and its repositories, loaded with the transports, policies, logins and defaults of a distribution.
+    /// An [`ExtraCommand`](crate::ExtraCommand) plans and installs with it as the built-in commands do.
+    ///
+    /// # Errors
+    /// The cluster cannot be read.
+    pub async fn installer(&mut self, distribution: &Distribution) -> Result<Installer, CliError> {
+        let (cluster, extensions) = (
+            self.cluster().await?,
+            Extensions::from(distribution.clone()),
+        );
+        let remote = remote(Network::default().options(distribution)?)?;
+        let repositories = PolicyArgs::default()
+            .repositories(remote, &cluster, &extensions)
+            .await?;
+        let installer = Installer::new(&cluster, repositories).await?;
+        self.warn(installer.warnings().to_vec());
+        Ok(installer)
+    }
 }
 
 impl PolicyArgs {
@@ -127,7 +149,7 @@ impl RepoArgs {
         extensions: &Extensions,
         context: &mut Context,
     ) -> Result<Catalog, CliError> {
-        self.catalog_with(remote(network.options()?)?, extensions, context)
+        self.catalog_with(remote(network.options(extensions)?)?, extensions, context)
             .await
     }
 

@@ -33,7 +33,7 @@ pub(crate) struct Settings {
     pub(crate) dir: Option<PathBuf>,
     /// How much of the operator's log is shown: none, the usual, more.
     pub(crate) verbose: u8,
-    /// The distribution's transports and admission policy.
+    /// The distribution whose operator runs.
     pub(crate) extensions: Extensions,
 }
 

@@ -13,6 +13,11 @@ use crate::table::{Cell, Table, wrap};
 
 /// The plan as a table, with its notes below.
 pub fn plan_table(plan: &Plan) -> String {
+    plan_table_with(plan, &[])
+}
+
+/// [`plan_table`], in which these packages are configured instead of kept.
+pub(crate) fn plan_table_with(plan: &Plan, reconfigured: &[&str]) -> String {
     let mut table = Table::new(&["ACTION", "PACKAGE", "FROM", "TO", "REPOSITORY", "WHY"]);
     for step in &plan.steps {
         let label = match step.action {
@@ -21,8 +26,13 @@ pub fn plan_table(plan: &Plan) -> String {
             Action::Downgrade => Label::Bad,
             Action::Keep => Label::Plain,
         };
+        let action = if reconfigured.contains(&step.package.as_str()) {
+            Cell::new("configure", Label::Care)
+        } else {
+            Cell::new(step.action.as_str(), label)
+        };
         table.row([
-            Cell::new(step.action.as_str(), label),
+            action,
             step.package.as_str().into(),
             step.from.clone().unwrap_or_default().into(),
             release(&step.to, step.build).into(),

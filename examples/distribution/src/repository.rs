@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use async_trait::async_trait;
 use kubepkg_api::v1::RepositorySpec;
+use kubepkg_distribution::{Credential, CredentialError, CredentialSource};
 use kubepkg_repo::{
     Admission, Policy, Refusal, Release, Response, Transport, TransportError, Transports,
 };
@@ -30,6 +31,24 @@ pub fn transports() -> Transports {
 /// Refuses pre-releases.
 pub fn admission() -> Admission {
     Admission::default().with(StableOnly)
+}
+
+/// Logs in to the registry in `ACME_REGISTRY` with the `CUSTOMER:KEY` in `ACME_LICENCE`.
+#[derive(Debug)]
+pub struct Licence;
+
+impl CredentialSource for Licence {
+    fn credential(&self, host: &str, _path: &str) -> Result<Option<Credential>, CredentialError> {
+        let is_ours = std::env::var("ACME_REGISTRY").is_ok_and(|ours| ours == host);
+        let licence = std::env::var("ACME_LICENCE").unwrap_or_default();
+        Ok(licence
+            .split_once(':')
+            .filter(|_| is_ours)
+            .map(|(user, key)| Credential::Basic {
+                user: user.to_owned(),
+                password: key.to_owned(),
+            }))
+    }
 }
 
 struct Media(PathBuf);

@@ -2,12 +2,12 @@
 
 use clap::{Arg, ArgMatches, Command};
 use futures::future::LocalBoxFuture;
-use kubepkg_commands::{CliError, Context, Exit, ExtraCommand};
+use kubepkg_commands::{CliError, Context, Distribution, Exit, ExtraCommand};
 use serde_json::json;
 
 /// Prints what a support request needs to say about a package.
 #[derive(Debug)]
-pub struct Support;
+pub struct Support(pub Distribution);
 
 #[derive(Debug, thiserror::Error)]
 #[error("{0} is not part of this ACME installation")]
@@ -29,7 +29,8 @@ impl ExtraCommand for Support {
             let name: String = arguments.get_one("package").cloned().unwrap_or_default();
             let package = context.cluster().await?.get_package(&name).await?;
             let package = package.ok_or_else(|| CliError::other(NotInstalled(name)))?;
-            context.write(&json!({"platform": context.version, "status": package.status}))?;
+            let outdated = context.installer(&self.0).await?.planner().outdated();
+            context.write(&json!({"platform": context.version, "status": package.status, "outdated": outdated}))?;
             Ok(Exit::Done)
         })
     }

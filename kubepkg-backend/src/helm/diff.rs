@@ -84,7 +84,7 @@ impl HelmBackend {
         Ok(changes)
     }
 
-    /// What rolling each release back to the given revision of its own, and then pruning, would change.
+    /// What rolling each release back to the given Helm revision, and then pruning, would change.
     ///
     /// # Errors
     /// [`BackendError::RevisionGone`], or the cluster cannot be read.

@@ -47,7 +47,7 @@ pub(super) fn foreign(head: &RecordHead, package: &str) -> Option<String> {
         Some(owner) if owner == package => None,
         Some(owner) => Some(format!("belongs to package {owner}; remove that package or set another releaseName for this component")),
         None => {
-            Some("was not made by kubepkg; annotate the Package with kubepkg.dev/adopt=true to take it over".to_owned())
+            Some("was not made by the operator; annotate the Package with kubepkg.dev/adopt=true to take it over".to_owned())
         }
     }
 }

@@ -100,6 +100,8 @@ fn patched(object: &Value, patch: &Value) -> Result<Value, Cause> {
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
     use serde_json::json;
 
     use super::*;
@@ -171,6 +173,28 @@ mod tests {
         ] {
             let error = specs(&target, patch).unwrap_err();
             assert!(error.contains(message), "{error}");
+        }
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { cases: 128, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+        #[test]
+        fn a_patch_sets_its_text_in_its_target_and_nothing_else(text in "(?s).{0,12}|no|1e3|~|---\n", is_json in any::<bool>()) {
+            let patch = if is_json {
+                json!([{"op": "add", "path": "/spec/hostname", "value": text}])
+            } else {
+                json!({"spec": {"hostname": text}})
+            };
+            let patch: ObjectPatch = serde_json::from_value(json!({"target": {"kind": "Pod"}, "patch": kubepkg_yaml::to_yaml(&patch).unwrap()})).unwrap();
+            let objects = |text: &str| -> Vec<Value> {
+                split_manifests(text).iter().map(|document| kubepkg_yaml::load(document.text.as_bytes()).unwrap()).collect()
+            };
+            let mut expected = objects(MANIFESTS);
+            expected[0]["spec"]["hostname"] = text.into();
+            let once = patch_all(std::slice::from_ref(&patch), MANIFESTS).unwrap();
+            prop_assert_eq!(&objects(&once), &expected);
+            prop_assert_eq!(objects(&patch_all(&[patch], &once).unwrap()), expected);
         }
     }
 }

@@ -32,7 +32,7 @@ fn helm_install(stage: &Stage, labels: &[&str]) {
 #[tokio::test]
 async fn a_foreign_release_is_never_touched() {
     for (labels, why) in [
-        (&[][..], "was not made by kubepkg"),
+        (&[][..], "was not made by the operator"),
         (
             &["--labels", "kubepkg.dev/package=other"][..],
             "belongs to package other",

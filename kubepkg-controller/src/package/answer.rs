@@ -13,7 +13,7 @@ use super::relations::{neighbours, selection};
 use super::settings::Problem;
 use super::state::{Peers, State, WorkloadHealth};
 use super::step::Question;
-use super::{crds, drift, health, inputs, observe};
+use super::{approval, crds, drift, health, inputs, observe};
 
 /// The longest that a revision waits for other packages that are requested with it.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -85,6 +85,12 @@ pub(super) async fn answer(ctx: &Context, s: &mut State, question: Question) -> 
             s.answers.is_own_crd_deleted = Some(is_deleted);
         }
         Question::Drift => s.answers.drift = Some(drift::check(ctx, s).await),
+        Question::Gates(revision, source) => {
+            let answer = approval::ask(&ctx.gates, s, &revision, &source).await;
+            s.answers
+                .gates
+                .insert((revision.number, revision.desired_digest), answer);
+        }
         Question::Workloads => {
             let running = s
                 .running()

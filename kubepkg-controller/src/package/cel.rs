@@ -272,6 +272,8 @@ fn convert(json: &Json) -> Value {
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
     use serde_json::json;
 
     use super::*;
@@ -339,5 +341,21 @@ mod tests {
             check("a.replace('', a)"),
             Err(CelError::Unavailable("replace()".to_owned()))
         );
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { cases: 24, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+        /// The innermost condition is evaluated `length ^ depth` times, and each time reads a value.
+        #[test]
+        fn nested_loops_are_right_when_cheap_and_refused_when_not(length in 1..60_usize, depth in 1..6_u32) {
+            let source = (0..depth).fold("v0 >= 0".to_owned(), |inner, n| format!("items.all(v{n}, {inner})"));
+            let result = evaluate(&source, &json!({"items": (0..length).collect::<Vec<_>>()}));
+            match length.pow(depth) {
+                0..=1_000 => prop_assert_eq!(result, Ok(true)),
+                rounds if rounds > MAX_COST => prop_assert_eq!(result, Err(CelError::TooCostly)),
+                _ => prop_assert!(matches!(result, Ok(true) | Err(CelError::TooCostly))),
+            }
+        }
     }
 }

@@ -10,6 +10,7 @@ use kubepkg_api::ApiGroup;
 use kubepkg_api::v1::{Package, PackageRevision};
 use kubepkg_backend::v2::Backend;
 
+use super::approval::Gate;
 use super::events::Notice;
 use super::platform::Platform;
 use super::recorder::Recorder;
@@ -36,6 +37,7 @@ pub struct Context {
     pub(super) drift_checks: checks::DriftChecks,
     pub(super) selections: Option<Selections>,
     pub(super) workloads: Workloads,
+    pub(super) gates: Vec<Arc<dyn Gate>>,
 }
 
 /// Where the time comes from.
@@ -75,6 +77,7 @@ impl Context {
             drift_checks: checks::DriftChecks::default(),
             selections: None,
             workloads: Workloads::default(),
+            gates: Vec::new(),
         }
     }
 
@@ -90,6 +93,13 @@ impl Context {
     #[must_use]
     pub fn with_selections(mut self, selections: Selections) -> Self {
         self.selections = Some(selections);
+        self
+    }
+
+    /// Adds a gate that every new revision must pass.
+    #[must_use]
+    pub fn with_gate(mut self, gate: Arc<dyn Gate>) -> Self {
+        self.gates.push(gate);
         self
     }
 

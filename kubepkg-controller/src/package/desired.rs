@@ -155,7 +155,7 @@ pub struct DesiredComponent {
     pub labels: BTreeMap<String, String>,
 }
 
-/// Why no state can be made of what was asked for.
+/// Why a Package and its source have no valid desired state.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ConfigurationError {
@@ -222,7 +222,7 @@ pub enum ConfigurationError {
         /// What is wrong.
         why: &'static str,
     },
-    /// What was asked for has no canonical form.
+    /// The desired state has no canonical form.
     #[error("the desired state has no digest")]
     Digest(#[from] CanonicalError),
     /// A field of a component is invalid.

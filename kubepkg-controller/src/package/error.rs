@@ -3,7 +3,7 @@
 /// The most steps of one pass. A component takes about five; more is a loop, which is reported.
 pub(super) const MAX_STEPS: usize = 2000;
 
-/// Why a pass did not come to its end. It is made again.
+/// Why a reconciliation failed. It is retried.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -34,7 +34,7 @@ pub enum Error {
         /// The revision.
         revision: String,
     },
-    /// A list of revisions lacks one that is there: it was answered from the past.
+    /// A list of revisions is stale: it lacks one that exists.
     #[error("PackageRevision {revision} exists but is missing from the list of revisions")]
     Outdated {
         /// The revision.

@@ -18,7 +18,7 @@ pub struct Notice {
     pub reason: &'static str,
     /// One word for what was being done.
     pub action: &'static str,
-    /// For a person.
+    /// The human-readable message.
     pub note: String,
 }
 

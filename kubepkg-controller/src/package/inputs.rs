@@ -1,10 +1,11 @@
 //! Reads the values that a package gets from other objects, and checks its settings against the backend.
 
 use kube::Client;
-use kubepkg_api::shape::merge_values;
+use kubepkg_api::shape::{PassedBy, merge_values};
 use kubepkg_api::v1::{DriftPolicy, PackageSpec, ValuesKind, ValuesReference, VolumePolicy};
-use kubepkg_api::{ImageSettings, Variant};
+use kubepkg_api::{ImageSettings, Variant, chain};
 use kubepkg_backend::{Feature, Redactor};
+use serde_json::{Map, Value};
 
 use super::context::Context;
 use super::error::Error;
@@ -115,6 +116,73 @@ async fn read(
         }
     }
     Ok(())
+}
+
+/// One source of a component's values.
+#[non_exhaustive]
+pub struct ValueLayer {
+    /// The component.
+    pub component: String,
+    /// Where the values come from, such as `Secret shop/login`.
+    pub origin: String,
+    /// They must not be shown.
+    pub is_secret: bool,
+    /// The values, or why they cannot be read.
+    pub values: Result<Map<String, Value>, String>,
+}
+
+/// Omits the values, which may hold secrets.
+impl std::fmt::Debug for ValueLayer {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("ValueLayer")
+            .field("origin", &self.origin)
+            .finish_non_exhaustive()
+    }
+}
+
+/// The sources of the values of each enabled component, as far as `client` can read them. Later ones win.
+pub async fn value_layers(
+    client: &Client,
+    platform: &Platform,
+    spec: &PackageSpec,
+    variant: &Variant,
+    passed: &PassedBy,
+) -> Vec<ValueLayer> {
+    let flat = |read: Result<_, Error>| read.unwrap_or_else(|error| Err(chain(&error)));
+    let of_platform = flat(platform::values(client, platform).await);
+    let (entries, mut layers) = (entries(spec, Some(variant)), Vec::new());
+    for name in variant.components.iter().map(|component| &component.name) {
+        if !spec.is_enabled(name) {
+            continue;
+        }
+        let mut add = |origin: String, is_secret, values| {
+            layers.push(ValueLayer {
+                component: name.clone(),
+                origin,
+                is_secret,
+                values,
+            });
+        };
+        add("platform".to_owned(), true, of_platform.clone());
+        for (requirer, passed) in passed {
+            if let Some(values) = passed.values().get(name) {
+                add(format!("package {requirer}"), false, Ok(values.clone()));
+            }
+        }
+        for entry in entries.iter().filter(|entry| entry.component == name) {
+            let (kind, namespace, object) = &entry.referent;
+            let values = flat(references::read(client, entry.reference, &entry.referent).await);
+            add(
+                format!("{kind:?} {namespace}/{object}"),
+                *kind == ValuesKind::Secret,
+                values,
+            );
+        }
+        if let Some(values) = spec.components.get(name).and_then(|own| own.values.clone()) {
+            add("spec".to_owned(), false, Ok(values));
+        }
+    }
+    layers
 }
 
 /// The values that a package gets from Secrets, as far as `client` can read them, for masking output.

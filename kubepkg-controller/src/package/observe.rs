@@ -50,7 +50,10 @@ pub(super) fn state_of(ctx: &Context, objects: Objects) -> State {
     };
     let mut revisions: Vec<_> = objects.revisions.into_iter().map(Stored::read).collect();
     revisions.sort_by_key(|revision| revision.number);
-    let operator = Operator::of(&ctx.group, &ctx.settings, &*ctx.backend);
+    let operator = Operator {
+        has_gates: !ctx.gates.is_empty(),
+        ..Operator::of(&ctx.group, &ctx.settings, &*ctx.backend)
+    };
     State::new(ctx.now(), operator, objects.package, offer, revisions)
 }
 

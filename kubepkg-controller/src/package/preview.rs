@@ -33,6 +33,8 @@ pub struct PreviewRequest {
     pub related: BTreeSet<String>,
     /// Those among them that change with it.
     pub moving: BTreeSet<String>,
+    /// The name of the operator's backend, if the backend of the preview stands in for another.
+    pub backend: Option<String>,
 }
 
 impl PreviewRequest {
@@ -70,6 +72,7 @@ impl PreviewRequest {
             shape: None,
             related: BTreeSet::new(),
             moving: BTreeSet::new(),
+            backend: None,
         }
     }
 }
@@ -105,6 +108,17 @@ pub enum PreviewError {
 ///
 /// # Errors
 /// [`PreviewError`].
+///
+/// # Examples
+/// ```no_run
+/// # use kubepkg_controller::package::{Context, PreviewError, PreviewRequest, predict};
+/// # async fn show(context: &Context, package: kubepkg_api::v1::Package) -> Result<(), PreviewError> {
+/// for (target, revision) in predict(context, PreviewRequest::rollback(package, 2)).await?.rollbacks {
+///     println!("{} returns to its revision {revision}", target.placement);
+/// }
+/// # Ok(())
+/// # }
+/// ```
 pub async fn predict(ctx: &Context, request: PreviewRequest) -> Result<Preview, PreviewError> {
     let PreviewRequest {
         mut package,
@@ -112,6 +126,7 @@ pub async fn predict(ctx: &Context, request: PreviewRequest) -> Result<Preview, 
         shape,
         related,
         moving,
+        backend,
     } = request;
     package.spec.suspend = false;
     let revisions = if package.uid().is_some() {
@@ -131,6 +146,9 @@ pub async fn predict(ctx: &Context, request: PreviewRequest) -> Result<Preview, 
         },
     );
     state.shape = shape.map(Ok);
+    if let Some(backend) = backend {
+        state.operator.backend = backend;
+    }
     // Waits for a retry are over.
     (
         state.operator.settings.retry_backoff,

@@ -205,6 +205,8 @@ pub(super) async fn watch(
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
     use serde_json::json;
 
     use super::*;
@@ -234,5 +236,16 @@ mod tests {
                 .unwrap_err()
                 .contains("hunter2")
         );
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { cases: 256, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+        #[test]
+        fn any_text_lands_unchanged_at_its_target_path(keys in prop::collection::vec("[a-z.=, ]{1,4}", 1..6), text in "(?s).{0,20}") {
+            let path: Vec<_> = keys.iter().map(|key| key.replace('.', r"\.")).collect();
+            let expected = keys.iter().rev().fold(json!(text), |inner, key| json!({key: inner}));
+            prop_assert_eq!(json!(parse(&path.join("."), text.into_bytes()).unwrap()), expected);
+        }
     }
 }

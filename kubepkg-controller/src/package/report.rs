@@ -24,11 +24,11 @@ pub struct Report {
 /// Who has to act next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Next {
-    /// Nobody.
+    /// Nothing needs doing.
     Nobody,
-    /// The operator: it goes on by itself.
+    /// The operator continues by itself.
     Operator,
-    /// A person: nothing happens until something is changed.
+    /// A user must change something.
     Person,
 }
 
@@ -41,12 +41,12 @@ pub struct Retry {
     pub at: Timestamp,
 }
 
-/// A report, and when to look again without being told of a change.
+/// A report, and when to requeue the package.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Settled {
     /// What is reported.
     pub report: Report,
-    /// When to look again; `None` waits for a change, and looks as seldom as at a package at rest.
+    /// When to requeue it; `None` waits for a change or the next resync.
     pub look_again: Option<Duration>,
 }
 

@@ -33,9 +33,9 @@ pub struct Revision {
     pub variant: String,
     /// Whether the version declares that rolling it back loses nothing.
     pub rollback_safe: bool,
-    /// The revision whose state it brings back.
+    /// The revision whose state it restores.
     pub restored_from: Option<u64>,
-    /// It brings that state back because somebody asked.
+    /// The rollback was requested, not automatic.
     pub requested: bool,
     /// Which attempt at its desired state it is.
     pub attempt: u32,
@@ -43,9 +43,9 @@ pub struct Revision {
     pub desired_digest: String,
     /// Where it is in its life.
     pub phase: Phase,
-    /// Why it is in this phase, for a person.
+    /// A human-readable reason for the phase.
     pub message: String,
-    /// It failed in a way that another attempt cannot mend.
+    /// It failed in a way that a retry cannot fix.
     pub permanent: bool,
     /// When it was applied, or failed.
     pub finished_at: Option<Timestamp>,
@@ -216,9 +216,9 @@ pub struct NewRevision {
     pub variant: String,
     /// Whether the version declares that rolling it back loses nothing.
     pub rollback_safe: bool,
-    /// The revision whose state it brings back.
+    /// The revision whose state it restores.
     pub restored_from: Option<u64>,
-    /// It brings that state back because somebody asked.
+    /// The rollback was requested, not automatic.
     pub requested: bool,
     /// Which attempt at its desired state it is.
     pub attempt: u32,

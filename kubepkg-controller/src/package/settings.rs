@@ -32,7 +32,7 @@ impl Source {
 /// Why the backend did not do what it was asked.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
-    /// For a person, with all causes.
+    /// The human-readable message, with all causes.
     pub message: String,
     /// Trying the same again can help.
     pub transient: bool,
@@ -56,7 +56,7 @@ pub struct Settings {
     pub retry_backoff: Duration,
     /// The longest such wait.
     pub retry_backoff_max: Duration,
-    /// How often a package at rest is looked at again.
+    /// The resync interval of unchanged packages.
     pub recheck: Duration,
 }
 

@@ -63,6 +63,7 @@ pub(super) struct Operator {
     pub(super) settings: Settings,
     pub(super) backend: String,
     pub(super) features: Vec<Feature>,
+    pub(super) has_gates: bool,
 }
 
 impl Operator {
@@ -87,6 +88,7 @@ impl Operator {
                 .into_iter()
                 .filter(|feature| backend.supports(*feature))
                 .collect(),
+            has_gates: false,
         }
     }
 
@@ -97,6 +99,7 @@ impl Operator {
             settings,
             backend: "helm".to_owned(),
             features: Self::FEATURES.into(),
+            has_gates: false,
         }
     }
 
@@ -167,6 +170,12 @@ impl State {
 
     pub(super) fn name(&self) -> &str {
         self.package.metadata.name.as_deref().unwrap_or_default()
+    }
+
+    /// The backend that applied a revision, if the backend revisions that it recorded mean nothing to the operator's.
+    pub(super) fn foreign_numbering<'a>(&self, revision: &'a Stored) -> Option<&'a str> {
+        let used = revision.note(note::BACKEND)?;
+        (used != self.operator.backend && matches!(used, "flux" | "argo")).then_some(used)
     }
 
     pub(super) fn is_deleted(&self) -> bool {

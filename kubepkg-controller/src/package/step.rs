@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use kubepkg_api::v1::Available;
-use kubepkg_api::{Install, Phase};
+use kubepkg_api::{Install, PackageSourceSpec, Phase};
 use kubepkg_backend::{ChartSource, Component, Placement, Rollout, Target};
 use kubepkg_plan::intent::Intent;
 use serde_json::Value;
 
 use super::report::Settled;
-use super::revision::Revision;
+use super::revision::{NewRevision, Revision};
 use super::stored::{Draft, Notes};
 
 /// The result of a rule: `Ok` lets the next rule go on, and `Err` is the step that must be taken first.
@@ -84,6 +84,8 @@ pub(super) enum Question {
     Drift,
     /// The workloads that lack pods.
     Workloads,
+    /// Whether the gates let this revision of this source start.
+    Gates(Box<NewRevision>, Box<PackageSourceSpec>),
 }
 
 /// The operations of a revision that may write CRDs.

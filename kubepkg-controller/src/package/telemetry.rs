@@ -46,7 +46,7 @@ pub trait Telemetry: Send + Sync {
     }
 }
 
-/// Tells nobody.
+/// Discards all events.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct NoTelemetry;
 

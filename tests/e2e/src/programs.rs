@@ -61,6 +61,13 @@ fn build() -> Result<Programs, String> {
             "--manifest-path",
         ])
         .arg(manifest);
+    // Build scripts that watch these variables would run again, and everything above them would be recompiled.
+    for (name, _) in std::env::vars_os() {
+        let text = name.to_string_lossy();
+        if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
+            command.env_remove(&name);
+        }
+    }
     if folder.file_name().is_some_and(|name| name == "release") {
         command.arg("--release");
     }

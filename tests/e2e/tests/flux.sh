@@ -25,13 +25,9 @@ mkdir storage
 flags='--metrics-addr=0 --health-addr=0 --requeue-dependency=1s'
 "$KUBEPKG_SOURCE_CONTROLLER" $flags --storage-path="$PWD/storage" --storage-addr=$STORAGE --storage-adv-addr=$STORAGE > source.log 2>&1 &
 "$KUBEPKG_HELM_CONTROLLER" $flags > helm.log 2>&1 &
-# In place of storage: binds claims, and lets deleted ones go.
-while sleep 0.5; do
-  kubectl get pvc -A -o 'jsonpath={range .items[*]}{.metadata.name} {.status.phase} {.metadata.deletionTimestamp}{"\n"}{end}' | while read -r name phase deleted; do
-    [ $phase = Bound ] || kubectl -n shop patch pvc $name --subresource status --type merge -p 'status: {phase: Bound}'
-    [ -z "$deleted" ] || kubectl -n shop patch pvc $name --type merge -p 'metadata: {finalizers: null}'
-  done || true
-done > storage.log 2>&1 &
+for number in 1 2 3; do
+  printf -- "---\n{apiVersion: v1, kind: PersistentVolume, metadata: {name: disk-$number}, spec: {accessModes: [ReadWriteOnce], capacity: {storage: 1Mi}, hostPath: {path: /unused}}}\n" | kubectl create -f -
+done
 helm template flux "$CHART" --set backend=flux,clusterAdmin=false,image.repository=unused -s templates/rbac.yaml | kubectl apply -f -
 cp "$KUBECONFIG" limited
 KUBECONFIG=limited kubectl config set-credentials operator --token "$(kubectl create token flux-operator)"
@@ -81,27 +77,27 @@ test "$(field configmap/web .data.token)" = made-up
 [[ $(kubectl -n shop get helmrelease web -o yaml) != *made-up* ]]
 
 # A claim that is no longer rendered stays, is listed, and is taken back.
-put --set spare=false
+put --set web.spare=false
 test "$(field package/shop '.status.retainedVolumes[*]')" = 'PersistentVolumeClaim shop/spare'
-put --set spare=true
+put --set web.spare=true
 test -z "$(field package/shop .status.retainedVolumes)"
 
 # To Helm, where the claim is dropped, and back to Flux, where another is.
 move helm "$KUBECONFIG"
 eventually test -z "$(kubectl -n shop get helmreleases,ocirepositories -o name)"
-put --set spare=false
+put --set web.spare=false
 move flux limited
-put --set data=false
+put --set web.data=false
 test "$(field package/shop '.status.retainedVolumes[*]')" = 'PersistentVolumeClaim shop/data PersistentVolumeClaim shop/spare'
 test "$(field pvc '.items[*].metadata.uid')" = "$uids"
 
 # They outlive a removal that keeps them, and go with one that does not, unless the chart keeps them.
-put --set data=true --set spare=true
+put --set web.data=true --set web.spare=true
 kubepkg remove shop --keep-volumes --yes --wait
 test "$(field pvc '.items[*].metadata.uid')" = "$uids"
 put
 kubectl patch package shop --type merge -p 'spec: {volumePolicy: Delete}'
-put --set spare=false
+put --set web.spare=false
 eventually has_claims 'data precious'
 kubepkg remove shop --yes --wait
 has_claims precious

@@ -29,12 +29,15 @@ fn describe(page: &mut String, program: &str, path: &[&str]) -> Result<()> {
         "\n## {name}\n\n```text\n{}\n```",
         sections.join("\n\n")
     );
-    let listed = sections
-        .iter()
-        .find_map(|section| section.strip_prefix("Commands:\n"));
+    let listed = sections.iter().filter_map(|section| {
+        let (heading, list) = section.split_once('\n')?;
+        heading
+            .to_lowercase()
+            .ends_with("commands:")
+            .then_some(list)
+    });
     listed
-        .unwrap_or_default()
-        .lines()
+        .flat_map(str::lines)
         .filter_map(|line| line.strip_prefix("  ")?.split(' ').next())
         .filter(|name| !name.is_empty() && *name != "help")
         .try_for_each(|name| describe(page, program, &[path, &[name]].concat()))

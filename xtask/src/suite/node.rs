@@ -34,6 +34,8 @@ pub(crate) fn test(names: &[String]) -> Result<()> {
     let targets = [
         "--bin=kubepkg",
         "--bin=kubepkg-operator",
+        "--bin=nimbus",
+        "--bin=nimbus-operator",
         "--example=push_image",
     ];
     run(cargo().args(["build", "--workspace"]).args(targets), "")?;

@@ -51,8 +51,15 @@ const ROOMS: &[Room] = &[
     },
     Room {
         name: "kubepkg-runtime",
+        floor: 10,
+        is: "`kubepkg-distribution` with every feature",
+        must_not: "contain logic",
+        never: &[],
+    },
+    Room {
+        name: "kubepkg-distribution",
         floor: 9,
-        is: "operator flags, leader election, probes, metrics",
+        is: "the description of a distribution; operator flags, leader election, probes, metrics",
         must_not: "name a backend outside its registry",
         never: &[],
     },

@@ -60,7 +60,7 @@ impl Live {
         });
         if elsewhere || last.namespace != release.namespace || record.namespace != last.namespace {
             return Err(format!(
-                "its records are in namespace {}, apart from its objects, which kubepkg does not support",
+                "its records are in namespace {}, apart from its objects, which is not supported",
                 last.namespace
             ));
         }

@@ -9,7 +9,7 @@ use kubepkg_api::{Component, PackageSourceSpec};
 use kubepkg_repo::Release;
 use serde_json::{Map, Value};
 
-use super::step::Plan;
+use super::step::{Action, Plan, Step, Write};
 
 /// The result of planning.
 #[derive(Clone, Debug)]
@@ -27,6 +27,29 @@ impl Proposal {
     /// The packages of the plan, each after those it requires.
     pub fn packages(&self) -> &[Resolved] {
         &self.packages
+    }
+
+    /// The packages that keep their version and get a new revision, for other values or another variant, or as a retry.
+    pub fn reconfigured(&self) -> Vec<&str> {
+        let is_reconfigured = |step: &&Step| {
+            let mut packages = self.packages.iter();
+            matches!(
+                step.write,
+                Some(Write::Update {
+                    variant: Some(_),
+                    ..
+                })
+            ) || packages
+                .any(|one| one.name == step.package && (one.sets_values || one.changes_indirectly))
+        };
+        let kept = self
+            .plan
+            .steps
+            .iter()
+            .filter(|step| step.action == Action::Keep);
+        kept.filter(is_reconfigured)
+            .map(|step| step.package.as_str())
+            .collect()
     }
 
     /// Whether it changes the values of any Package.

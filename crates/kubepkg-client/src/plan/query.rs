@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use kubepkg_api::{DEFAULT_VARIANT, PackageSourceSpec, Requirement, chain};
-use kubepkg_backend::{ChartSource, load_chart};
+use kubepkg_backend::{ChartSource, InvalidChartSource, load_chart};
 use kubepkg_helm::ShowPart;
 use kubepkg_repo::{Offer, Release};
 use kubepkg_source::Charts;
@@ -220,22 +220,25 @@ impl Details {
         };
         let mut all = Vec::new();
         for component in &variant.components {
-            let read = async {
-                let source = ChartSource::of(&self.spec, variant, component)
-                    .map_err(|error| chain(&error))?;
-                let chart = load_chart(charts, &source)
-                    .await
-                    .map_err(|error| chain(&error))?;
-                let text =
-                    kubepkg_helm::show(&chart, ShowPart::Values).map_err(|error| chain(&error))?;
-                let values = kubepkg_yaml::load_values(&text).map_err(|error| chain(&error))?;
-                Ok(DefaultValues {
-                    text: String::from_utf8_lossy(&text).into_owned(),
-                    values: values.into(),
-                })
-            };
-            all.push((component.name.as_str(), Box::pin(read).await));
+            let source = ChartSource::of(&self.spec, variant, component);
+            all.push((component.name.as_str(), read_defaults(charts, source).await));
         }
         all
     }
+}
+
+pub(crate) async fn read_defaults(
+    charts: &Charts,
+    source: Result<ChartSource, InvalidChartSource>,
+) -> Result<DefaultValues, String> {
+    let source = source.map_err(|error| chain(&error))?;
+    let chart = Box::pin(load_chart(charts, &source))
+        .await
+        .map_err(|error| chain(&error))?;
+    let text = kubepkg_helm::show(&chart, ShowPart::Values).map_err(|error| chain(&error))?;
+    let values = kubepkg_yaml::load_values(&text).map_err(|error| chain(&error))?;
+    Ok(DefaultValues {
+        text: String::from_utf8_lossy(&text).into_owned(),
+        values: values.into(),
+    })
 }

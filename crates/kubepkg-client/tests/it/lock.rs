@@ -1,6 +1,8 @@
 //! Lock files.
 
 use kubepkg_client::{Lock, resolve};
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 use serde_json::json;
 
 use crate::world::{World, distribution, plain, requiring, source};
@@ -87,5 +89,33 @@ fn files_are_read_strictly() {
         (text.replace("sha256:", "md5:"), "packages.distro.digest"),
     ] {
         assert!(read(&bad).unwrap_err().contains(problem), "{problem}");
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 48, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+    #[test]
+    fn a_saved_lock_installs_the_same_whatever_is_published_later(
+        chain in prop::collection::vec((0..3_u8, 0..4_u8), 1..5),
+        is_windows in any::<bool>(),
+    ) {
+        // Package N requires package N + 1, and gets `later` more versions after the lock is made.
+        let world = |is_later: bool| {
+            let releases = chain.iter().enumerate().flat_map(|(n, &(minor, later))| {
+                (0..=minor + if is_later { later } else { 0 }).map(move |minor| (n, format!("p{n}@1.{minor}.0")))
+            });
+            World::new(releases.map(|(n, release)| {
+                if n + 1 == chain.len() { plain(&release) } else { requiring(&release, &format!("p{}", n + 1), "^1") }
+            }))
+        };
+        let lock = Lock::of_resolved(&resolve(&world(false).catalog, &["p0".parse().unwrap()], None).unwrap()).unwrap();
+        let text = kubepkg_yaml::to_yaml(&json!(lock)).unwrap();
+        let saved = read(&if is_windows { format!("\u{feff}{}", text.replace('\n', "\r\n")) } else { text }).unwrap();
+        let proposal = world(true).planner().locked(&saved).unwrap();
+        let mut versions: Vec<_> = proposal.plan().steps.iter().map(|step| format!("{}@{}", step.package, step.to)).collect();
+        versions.sort();
+        let expected: Vec<_> = chain.iter().enumerate().map(|(n, (minor, _))| format!("p{n}@1.{minor}.0")).collect();
+        prop_assert_eq!(versions, expected);
     }
 }

@@ -158,7 +158,10 @@ pub(crate) async fn run(
         } => {
             let mut project = input.project();
             project.group.clone_from(group);
-            let build = match project.compile(registry, input.network.options()?).await {
+            let build = match project
+                .compile(registry, input.network.options(extensions)?)
+                .await
+            {
                 Ok(build) => build,
                 Err(error) => return Ok(report(&error, context)),
             };
@@ -172,7 +175,7 @@ pub(crate) async fn run(
         Action::Validate(input) => {
             let result = input
                 .project()
-                .compile(registry, input.network.options()?)
+                .compile(registry, input.network.options(extensions)?)
                 .await;
             return validated(
                 &result.and_then(|build| build.to_yaml().map(|_| build)),

@@ -52,7 +52,7 @@ pub(crate) async fn run(
             Command::Images(arguments) => arguments.run(extensions, context).await,
             Command::Build(arguments) => arguments.run(extensions, context).await,
             Command::Publish(arguments) => Box::pin(arguments.run(extensions, context)).await,
-            Command::Push(arguments) => arguments.run(context).await,
+            Command::Push(arguments) => arguments.run(extensions, context).await,
             Command::Recipe(RecipeCommand::Update(arguments)) => {
                 return arguments.run(extensions, context).await;
             }

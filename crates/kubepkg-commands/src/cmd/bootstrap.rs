@@ -34,7 +34,7 @@ pub(crate) struct Arguments {
     /// Operator image, with a tag or a digest
     #[arg(long, value_name = "REF", value_parser = image)]
     image: Value,
-    /// Namespace of the operator; this program's name followed by -system if not set
+    /// Namespace of the operator; without a default, this program's name followed by -system
     #[arg(short, long)]
     namespace: Option<String>,
     /// Name of the Helm release; this program's name if not set
@@ -94,11 +94,19 @@ impl Arguments {
         Ok(values)
     }
 
-    fn request(&self, context: &Context) -> Result<UpgradeRequest, CliError> {
+    fn request(
+        &self,
+        extensions: &Extensions,
+        context: &Context,
+    ) -> Result<UpgradeRequest, CliError> {
         let program = &context.program;
         let values = self.values(&context.group)?;
         let mut namespace = NamespaceSpec::default();
-        if values.as_map().get("hostNetwork") == Some(&Value::Bool(true)) {
+        let host_network = values
+            .as_map()
+            .get("hostNetwork")
+            .or(extensions.chart_values.get("hostNetwork"));
+        if host_network == Some(&Value::Bool(true)) {
             // No stricter level admits the node's network, and some clusters enforce one by default.
             let label = "pod-security.kubernetes.io/enforce";
             namespace.labels.insert(label.into(), "privileged".into());
@@ -109,7 +117,7 @@ impl Arguments {
                 .namespace
                 .clone()
                 .unwrap_or_else(|| format!("{program}-system")),
-            chart: chart::load()?.into(),
+            chart: chart::load(extensions)?.into(),
             values,
             options: ReleaseOptions {
                 create_namespace: Some(namespace),
@@ -139,11 +147,11 @@ impl Arguments {
 /// Runs a command of this group.
 pub(crate) async fn run(
     command: &Command,
-    _extensions: &Extensions,
+    extensions: &Extensions,
     context: &mut Context,
 ) -> Result<Exit, CliError> {
     let Command::Bootstrap(arguments) = command;
-    let mut request = arguments.request(context)?;
+    let mut request = arguments.request(extensions, context)?;
     let (name, namespace) = (request.name.clone(), request.namespace.clone());
     let helm = Helm::new(context.connection.client().await?, HelmOptions::default());
     let earlier = prepare_upgrade(&helm, &request, context).await?;
@@ -152,7 +160,8 @@ pub(crate) async fn run(
         .network
         .find_api_server(&helm, &mut request, kept, context)
         .await?;
-    let outcome = Box::pin(helm.upgrade_or_install(request))
+    let install = helm.upgrade_or_install(request);
+    let outcome = crate::progress::during("installing the operator", &mut context.out, install)
         .await
         .map_err(refused)?;
     if let Some(mut failure) = outcome.failure {

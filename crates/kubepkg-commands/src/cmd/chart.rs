@@ -18,6 +18,7 @@ use kubepkg_source::Credential;
 use crate::context::Context;
 use crate::error::CliError;
 use crate::exit::Exit;
+use crate::extensions::Extensions;
 use crate::network::{ChartError, Network, read};
 
 /// Bytes of a password from standard input.
@@ -189,15 +190,19 @@ struct Index {
     json: bool,
 }
 
-pub(crate) async fn run(arguments: &Arguments, context: &mut Context) -> Result<Exit, CliError> {
+pub(crate) async fn run(
+    arguments: &Arguments,
+    extensions: &Extensions,
+    context: &mut Context,
+) -> Result<Exit, CliError> {
     let network = &arguments.network;
     let text = match &arguments.command {
         Command::Package(arguments) => packed(arguments),
-        Command::Push(arguments) => pushed(arguments, network).await,
-        Command::Pull(arguments) => pulled(arguments, network).await,
-        Command::Login(arguments) => logged_in(arguments, network).await,
+        Command::Push(arguments) => pushed(arguments, network, extensions).await,
+        Command::Pull(arguments) => pulled(arguments, network, extensions).await,
+        Command::Login(arguments) => logged_in(arguments, network, extensions).await,
         Command::Logout { host } => logged_out(host, network),
-        Command::Dependency(command) => depended(command, network).await,
+        Command::Dependency(command) => depended(command, network, extensions).await,
         Command::Index(arguments) => indexed(arguments),
         #[cfg(feature = "provenance")]
         Command::Verify { archive, keyring } => verified(archive, keyring),
@@ -263,15 +268,23 @@ fn signed_by(signed: &kubepkg_charts::Signed) -> String {
     )
 }
 
-async fn pushed(arguments: &Push, network: &Network) -> Result<String, ChartError> {
-    let charts = network.charts()?;
+async fn pushed(
+    arguments: &Push,
+    network: &Network,
+    extensions: &Extensions,
+) -> Result<String, ChartError> {
+    let charts = network.charts(extensions)?;
     let request = PushRequest::of_file(&arguments.archive, &arguments.destination)?;
     let pushed = push(&charts, &request).await?;
     Ok(format!("{}\n{}", pushed.reference, pushed.manifest.digest))
 }
 
-async fn pulled(arguments: &Pull, network: &Network) -> Result<String, ChartError> {
-    let charts = network.charts()?;
+async fn pulled(
+    arguments: &Pull,
+    network: &Network,
+    extensions: &Extensions,
+) -> Result<String, ChartError> {
+    let charts = network.charts(extensions)?;
     let address = match &arguments.repo {
         Some(repository) => ChartAddress::In {
             repository: repository.clone(),
@@ -308,7 +321,11 @@ async fn pulled(arguments: &Pull, network: &Network) -> Result<String, ChartErro
     Ok(text)
 }
 
-async fn logged_in(arguments: &Login, network: &Network) -> Result<String, ChartError> {
+async fn logged_in(
+    arguments: &Login,
+    network: &Network,
+    extensions: &Extensions,
+) -> Result<String, ChartError> {
     let mut password = String::new();
     std::io::stdin()
         .take(MAX_PASSWORD)
@@ -318,7 +335,7 @@ async fn logged_in(arguments: &Login, network: &Network) -> Result<String, Chart
         user: arguments.username.clone(),
         password: password.trim_end_matches(['\r', '\n']).to_owned(),
     };
-    let charts = network.charts()?;
+    let charts = network.charts(extensions)?;
     charts.check_login(&arguments.host, &credential).await?;
     let config = network.login_config()?;
     config.store(&arguments.host, &credential)?;
@@ -330,7 +347,11 @@ fn logged_out(host: &str, network: &Network) -> Result<String, ChartError> {
     Ok(format!("logged out of {host}"))
 }
 
-async fn depended(command: &Dependency, network: &Network) -> Result<String, ChartError> {
+async fn depended(
+    command: &Dependency,
+    network: &Network,
+    extensions: &Extensions,
+) -> Result<String, ChartError> {
     let (brings, build) = match command {
         Dependency::List { chart } => {
             return Ok(list_dependencies(chart, &ChartLimits::default())?.to_text(CELL));
@@ -338,7 +359,7 @@ async fn depended(command: &Dependency, network: &Network) -> Result<String, Cha
         Dependency::Update(brings) => (brings, false),
         Dependency::Build(brings) => (brings, true),
     };
-    let charts = network.charts()?;
+    let charts = network.charts(extensions)?;
     let options = DependencyOptions {
         repositories: network.repositories()?,
         provenance: wish(brings, build)?,

@@ -5,6 +5,7 @@ mod change;
 mod chart;
 mod details;
 mod diff;
+mod doctor;
 mod history;
 mod import;
 mod install;
@@ -16,7 +17,9 @@ mod risks;
 mod rollback;
 mod status;
 mod suspend;
+mod tree;
 mod upgrade;
+mod values;
 
 use kubepkg_api::PackageName;
 use kubepkg_client::plan::PlanError;
@@ -45,8 +48,14 @@ pub(crate) enum Command {
     Outdated(upgrade::OutdatedArguments),
     /// Show the details and default values of a package
     Show(details::Arguments),
-    /// Show the state of a package, down to the cause of a failure
+    /// Show the state of the cluster or a package, down to the cause of a failure
     Status(status::Arguments),
+    /// Show what the installed packages require
+    Tree(tree::Arguments),
+    /// Show the values of a package, and where each comes from
+    Values(values::Arguments),
+    /// Check the operator, repositories and packages for problems
+    Doctor,
     /// Show what requires an installed package
     Why {
         /// The package
@@ -65,6 +74,7 @@ pub(crate) enum Command {
     /// Resume suspended packages
     Resume(suspend::Arguments),
     /// Remove packages
+    #[command(visible_alias = "uninstall")]
     Remove(remove::Arguments),
 }
 
@@ -77,7 +87,7 @@ pub(crate) async fn run(
         Command::Install(arguments) => Box::pin(install::run(arguments, extensions, context)).await,
         Command::Plan(arguments) => Box::pin(install::plan(arguments, extensions, context)).await,
         Command::Adopt(arguments) => Box::pin(adopt::run(arguments, extensions, context)).await,
-        Command::Import(arguments) => Box::pin(import::run(arguments, context)).await,
+        Command::Import(arguments) => Box::pin(import::run(arguments, extensions, context)).await,
         Command::Upgrade(arguments) => Box::pin(upgrade::run(arguments, extensions, context)).await,
         Command::Outdated(arguments) => {
             Box::pin(upgrade::outdated(arguments, extensions, context)).await
@@ -85,6 +95,9 @@ pub(crate) async fn run(
         Command::Show(arguments) => Box::pin(details::run(arguments, extensions, context)).await,
         Command::Lock(arguments) => Box::pin(lock::run(arguments, extensions, context)).await,
         Command::Status(arguments) => Box::pin(status::run(arguments, context)).await,
+        Command::Tree(arguments) => Box::pin(tree::run(arguments, context)).await,
+        Command::Values(arguments) => Box::pin(values::run(arguments, extensions, context)).await,
+        Command::Doctor => Box::pin(doctor::run(context)).await,
         Command::Why { package } => status::why(package, context).await,
         Command::List => list::run(context).await,
         Command::History(arguments) => history::run(arguments, context).await,

@@ -69,7 +69,7 @@ pub(crate) async fn run(
     extensions: &Extensions,
     context: &mut Context,
 ) -> Result<Exit, CliError> {
-    let mut options = arguments.network.options()?;
+    let mut options = arguments.network.options(extensions)?;
     options.plain_http |= arguments.insecure;
     let charts = Charts::new(options.clone()).map_err(CliError::other)?;
     let catalog = arguments

@@ -4,6 +4,7 @@ mod delegations;
 mod index;
 mod requirements;
 mod search;
+mod site;
 mod subscribe;
 mod trust;
 mod yank;
@@ -49,6 +50,8 @@ pub(crate) enum Repo {
     },
     /// Build and sign an index of the PackageSources under a directory
     Index(Box<index::Arguments>),
+    /// Write static web pages for browsing an index
+    Site(site::Arguments),
     /// Withdraw a published version; pins and locks can still install it
     Yank(Box<yank::Arguments>),
 }
@@ -67,6 +70,7 @@ pub(crate) async fn run(
         Command::Repo(Repo::List) => subscribe::list(context).await?,
         Command::Repo(Repo::Remove { name }) => subscribe::remove(name, context).await?,
         Command::Repo(Repo::Index(arguments)) => index::run(arguments, extensions, context).await?,
+        Command::Repo(Repo::Site(arguments)) => site::run(arguments, context)?,
         Command::Repo(Repo::Yank(arguments)) => {
             Box::pin(yank::run(arguments, extensions, context)).await?;
         }

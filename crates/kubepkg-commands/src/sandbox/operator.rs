@@ -31,13 +31,9 @@ impl Operator {
         extensions: &Extensions,
     ) -> Result<Self, SandboxFailure> {
         install_kinds(&client, group).await?;
-        let operator =
-            kubepkg_runtime::Operator::new("kubepkg-operator", env!("CARGO_PKG_VERSION"))
-                .group(group.clone())
-                .arguments(["--drafts"])
-                .functions(extensions.functions.clone())
-                .transports(extensions.transports.clone())
-                .admission(extensions.admission.clone());
+        let operator = kubepkg_distribution::Operator::from(extensions.distribution.clone())
+            .group(group.clone())
+            .arguments(["--drafts"]);
         let (stop, mut stopped) = watch::channel(false);
         let asked = async move {
             // A sender that is gone asks for the end, too.

@@ -12,6 +12,7 @@ use super::check::check;
 use super::finding::{Case, Finding, Rule};
 use super::objects::{self, Id};
 use super::package::{Charts, Tried};
+use crate::Distribution;
 use crate::cluster::Cluster;
 use crate::error::CliError;
 use crate::out::Out;
@@ -22,6 +23,8 @@ use crate::sandbox::{self, Sandbox};
 pub(crate) struct Settings<'a> {
     /// The group of the kinds.
     pub(crate) group: &'a ApiGroup,
+    /// The distribution whose operator runs.
+    pub(crate) distribution: &'a Distribution,
     /// The variant.
     pub(crate) variant: &'a str,
     /// How long a component may take.
@@ -57,7 +60,11 @@ pub(crate) async fn run(
             findings: checked.findings,
         });
     }
+    // A test installs only what it was given.
+    let mut distribution = settings.distribution.clone();
+    distribution.repositories.clear();
     let started = sandbox::Settings {
+        extensions: distribution.into(),
         group: settings.group.clone(),
         ..sandbox::Settings::default()
     };

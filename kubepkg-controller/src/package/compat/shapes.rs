@@ -10,7 +10,7 @@ use crate::package::report::Settled;
 use crate::package::revision::{NewRevision, Revision, next_number};
 use crate::package::settings::{Problem, Settings, Source};
 
-/// All that one decision looks at.
+/// The input of one decision.
 #[derive(Debug, Clone)]
 #[deprecated(note = "use `predict` or `reconcile`, which apply every rule")]
 pub struct Observed {
@@ -26,7 +26,7 @@ pub struct Observed {
     pub charts: BTreeMap<String, Result<Digest, Problem>>,
     /// What the backend said of releases.
     pub releases: BTreeMap<Placement, Result<State, Problem>>,
-    /// The releases that bear the package's mark, when somebody asked.
+    /// The releases that are labelled with the package, if they were requested.
     pub marked: Option<Result<Vec<Placement>, Problem>>,
     /// What backend calls made in this pass came to, until the answer has been written down.
     pub outcomes: BTreeMap<Placement, Result<Outcome, Problem>>,
@@ -42,7 +42,7 @@ pub enum Question {
     Charts(Vec<ChartSource>),
     /// How these releases stand.
     Releases(Vec<Placement>),
-    /// Which releases bear the package's mark, on record or not.
+    /// Which releases are labelled with the package, whether or not a revision records them.
     Marked,
 }
 
@@ -109,7 +109,7 @@ pub enum Action {
     },
     /// Have the backend apply a component.
     Apply(Box<Component>),
-    /// Have the backend bring a release back to its own revision.
+    /// Roll a release back to this backend revision.
     Rollback {
         /// The release.
         target: Target,

@@ -1,5 +1,5 @@
 //! The checks before a new revision, in their order: suspension, selection, requirements, conflicts, charts, CRD
-//! ownership and CRD safety. Nothing is written until all have passed, so a blocked package changes nothing.
+//! ownership, CRD safety and gates. Nothing is written until all have passed, so a blocked package changes nothing.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -138,6 +138,15 @@ pub(super) fn admit(
     pass!(unless(crds::obstacle(s, graph, &plan.source.crds)?));
     let outdated = pass!(crds::check_upgrade(s, plan, &draft.revision)?);
     draft.notes.insert(note::OUTDATED_CRDS, outdated);
+    if s.operator.has_gates {
+        let revision = &draft.revision;
+        let answer = s
+            .answers
+            .gates
+            .get(&(revision.number, revision.desired_digest.clone()));
+        let ask = || Question::Gates(Box::new(revision.clone()), Box::new(plan.source.clone()));
+        pass!(answer.ok_or_else(ask)?.clone());
+    }
     Ok(Ok(draft))
 }
 

@@ -71,7 +71,7 @@ pub(super) fn left_by_earlier(
         .iter()
         .rev()
         .filter(|r| r.number < revision.number)
-        .take_while(|r| super::repair::foreign_numbering(s, r).is_none())
+        .take_while(|r| s.foreign_numbering(r).is_none())
         .flat_map(|r| &r.components)
         .filter(|c| c.placement == recorded.placement)
         .find_map(|c| Some((c, c.backend_revision?)))?;

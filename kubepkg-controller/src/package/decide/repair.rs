@@ -25,12 +25,6 @@ pub(super) fn other_backend(s: &State) -> Option<&str> {
     used.filter(|used| *used != running)
 }
 
-/// The backend that applied a revision, if the backend revisions that it recorded mean nothing to the operator's.
-pub(super) fn foreign_numbering<'a>(s: &State, revision: &'a Stored) -> Option<&'a str> {
-    let used = revision.note(note::BACKEND)?;
-    (used != s.operator.backend && matches!(used, "flux" | "argo")).then_some(used)
-}
-
 /// Refuses a package that another backend installed, unless this one adopts it. It would duplicate or orphan its releases.
 pub(super) fn same_backend(s: &State) -> Flow {
     let (Some(used), running) = (other_backend(s), s.operator.backend.as_str()) else {

@@ -80,7 +80,7 @@ pub(super) fn record(s: &State, draft: Draft) -> Step {
 
 /// Why the backend no longer has what `good` recorded.
 fn unreachable(s: &State, good: &Stored, during: &str) -> Flow<Option<String>> {
-    if let Some(backend) = super::repair::foreign_numbering(s, good) {
+    if let Some(backend) = s.foreign_numbering(good) {
         let why = format!(
             "revision {} was applied by the {backend} backend",
             good.number

@@ -46,6 +46,8 @@ pub(in crate::package) struct Answers {
     pub(in crate::package) drift: Option<Drifted>,
     pub(in crate::package) is_drift_corrected: bool,
     pub(in crate::package) workloads: Option<WorkloadHealth>,
+    /// By the number and desired digest of a revision.
+    pub(in crate::package) gates: BTreeMap<(u64, String), Result<(), Settled>>,
 }
 
 /// Why a component is not healthy, naming the object.
@@ -115,6 +117,10 @@ impl Answers {
             Question::Platform(_) => self.platform = Some(Ok(rollback::Plan::default())),
             Question::OwnCrd => self.is_own_crd_deleted = Some(false),
             Question::Drift => self.drift = Some(Drifted::Unknown),
+            Question::Gates(revision, _) => {
+                self.gates
+                    .insert((revision.number, revision.desired_digest), Ok(()));
+            }
             Question::Workloads => self.workloads = Some(WorkloadHealth::Unwatched),
         }
         true

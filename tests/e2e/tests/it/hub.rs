@@ -114,6 +114,10 @@ fn check_plans(guide: &Guide) {
             "exit 1",
         ],
     );
+    let outage = r#"sed "s|^  repositories:|&\n    - {name: first, spec: {url: '$SITE_URL/none.yaml', allowUnsigned: true, priority: 9}}|" more.yaml > down.yaml
+        kubepkg set plan -f down.yaml || true"#;
+    let output = expect(guide, outage, &["lower repositories are not used"]);
+    assert!(!output.contains("shop requires"), "{output}");
     expect(
         guide,
         "sed s/prod/none/ base.yaml > none.yaml; kubepkg set plan -f none.yaml || echo exit $?",

@@ -21,6 +21,7 @@ mod faults;
 mod gates;
 mod gitops;
 mod hub;
+mod inspection;
 mod journey;
 mod leader;
 mod life;

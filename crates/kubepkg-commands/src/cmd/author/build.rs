@@ -8,6 +8,7 @@ use crate::context::Context;
 use crate::error::CliError;
 use crate::extensions::Extensions;
 use crate::network::Network;
+use crate::progress::during;
 use crate::recipes::Settings;
 
 #[derive(Debug, clap::Args)]
@@ -42,7 +43,7 @@ impl Build {
         for root in &self.recipes {
             for dir in Recipe::discover(root)? {
                 let recipe = Recipe::load(dir)?;
-                let package = builder.build(&recipe).await?;
+                let package = crate::recipes::build(&builder, &recipe, context).await?;
                 if !self.no_validate {
                     check(&package, &recipe, context)?;
                 }
@@ -62,9 +63,10 @@ impl Build {
             return Ok(());
         };
         self.check_output()?;
+        let push = builder.publish_all(&packages, registry);
         for (built, published) in packages
             .iter()
-            .zip(builder.publish_all(&packages, registry).await?)
+            .zip(during("pushing", &mut context.out, push).await?)
         {
             let verb = match (built.charts().len(), published.pushed()) {
                 (0, _) => "built",
@@ -149,12 +151,16 @@ pub(crate) struct Push {
 }
 
 impl Push {
-    pub(super) async fn run(&self, context: &mut Context) -> Result<(), CliError> {
+    pub(super) async fn run(
+        &self,
+        extensions: &Extensions,
+        context: &mut Context,
+    ) -> Result<(), CliError> {
         let files = Tree::read_dir(&self.dir, |_, _| false).map_err(CliError::other)?;
         let mut origin = Origin::default();
         origin.source = self.source.clone().unwrap_or_default();
         origin.revision = self.revision.clone().unwrap_or_default();
-        let url = Builder::new(self.network.options()?)?
+        let url = Builder::new(self.network.options(extensions)?)?
             .push_tree(&files, &self.reference, &origin)
             .await?;
         if context.format.is_data() {

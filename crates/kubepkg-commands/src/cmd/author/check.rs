@@ -39,7 +39,9 @@ impl Validate {
             .concat();
         let mut results = Vec::new();
         for dir in &dirs {
-            let mut result = builder.validate(dir).await;
+            let label = format!("validating {}", dir.display());
+            let mut result =
+                crate::progress::during(&label, &mut context.out, builder.validate(dir)).await;
             if self.strict {
                 result.errors.append(&mut result.warnings);
             }

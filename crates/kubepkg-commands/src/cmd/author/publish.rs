@@ -42,7 +42,7 @@ impl Arguments {
     ) -> Result<(), CliError> {
         let (keys, remote) = (
             self.signing.keys()?,
-            remote(self.settings.network.options()?)?,
+            remote(self.settings.network.options(extensions)?)?,
         );
         let package_keys = private_keys(&self.package_key, &[])?;
         let signers = signers(&keys);
@@ -73,13 +73,15 @@ impl Arguments {
         let (builder, mut packages) = (self.settings.builder(extensions, context)?, Vec::new());
         for root in &self.recipes {
             for directory in Recipe::discover(root)? {
-                let package = builder.build(&Recipe::load(directory)?).await?;
+                let package =
+                    crate::recipes::build(&builder, &Recipe::load(directory)?, context).await?;
                 context.warn(package.warnings().iter().map(ToString::to_string).collect());
                 packages.push(package);
             }
         }
         let mut sources = Vec::new();
-        for published in builder.publish_all(&packages, &self.to).await? {
+        let push = builder.publish_all(&packages, &self.to);
+        for published in crate::progress::during("pushing", &mut context.out, push).await? {
             let mut source = published.package_source().clone();
             for key in &package_keys {
                 sign_source(&mut source, key).await.map_err(unpublished)?;

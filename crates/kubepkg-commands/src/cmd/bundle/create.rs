@@ -72,7 +72,7 @@ pub(super) async fn run(
         .map(|path| Bundle::open(path))
         .collect::<Result<Vec<_>, _>>()
         .map_err(failed)?;
-    let charts = Charts::new(arguments.network.options()?).map_err(CliError::other)?;
+    let charts = Charts::new(arguments.network.options(extensions)?).map_err(CliError::other)?;
     let catalog = arguments
         .repositories
         .catalog_with(charts.remote().clone(), extensions, context)

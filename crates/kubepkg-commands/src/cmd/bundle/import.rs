@@ -157,7 +157,7 @@ pub(super) async fn run(
         input,
         network,
     } = arguments;
-    let options = network.options()?;
+    let options = network.options(extensions)?;
     let plain_http = options.plain_http;
     let mirror = &mirror.clone().with_authorities(&options.tls.authorities);
     let charts = Charts::new(options).map_err(CliError::other)?;

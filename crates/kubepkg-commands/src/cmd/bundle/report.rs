@@ -31,6 +31,7 @@ pub(super) async fn with_progress<T>(
         .with_style(style)
         .with_message(label)
         .with_finish(ProgressFinish::AndClear);
+    bar.tick();
     let period = Duration::from_millis(if bar.is_hidden() { 10_000 } else { 100 });
     let mut ticks = interval_at(Instant::now() + period, period);
     let (mut work, mut interrupt) = (Box::pin(work), Box::pin(tokio::signal::ctrl_c()));

@@ -193,7 +193,7 @@ async fn plan(
     context: &mut Context,
 ) -> Result<Exit, CliError> {
     let loader = Loader::new(
-        remote(network.options()?)?,
+        remote(network.options(extensions)?)?,
         extensions.transports.clone(),
         extensions.admission.clone(),
     );

@@ -51,8 +51,8 @@ pub(super) async fn run(
         )
         .await
         .map_err(with_hint)?;
-    let previewer =
-        Previewer::new(&installer, arguments.change.network.options()?).map_err(CliError::other)?;
+    let previewer = Previewer::new(&installer, arguments.change.network.options(extensions)?)
+        .map_err(CliError::other)?;
     let diffs = match previewer.diff(&adoption.proposal).await {
         Err(ClientError::Unsupported { .. }) if !arguments.review.diff => Vec::new(),
         diffs => diffs?,
@@ -116,7 +116,7 @@ fn show(
         return context.write(&value);
     }
     if !context.format.is_table() {
-        return change::show(plan, &[], None, context);
+        return change::show(&adoption.proposal, &[], None, context);
     }
     for step in &plan.steps {
         context.out.result(&format!(

@@ -2,7 +2,6 @@
 
 use clap::Args;
 use kubepkg_api::v1::Package;
-use kubepkg_client::plan::Plan;
 use kubepkg_client::{
     Goals, Installer, PackageDiff, Previewer, Proposal, Repositories, SourceFile,
 };
@@ -17,7 +16,7 @@ use crate::extensions::Extensions;
 use crate::network::Network;
 use crate::progress;
 use crate::repositories::{PolicyArgs, remote};
-use crate::show::{count, object_name, plan_json, plan_table};
+use crate::show::{count, object_name, plan_json, plan_table_with};
 
 #[derive(Debug, Args)]
 pub(super) struct ChangeArgs {
@@ -47,7 +46,7 @@ pub(super) async fn installer(
     context: &mut Context,
 ) -> Result<Installer, CliError> {
     let repositories = policy
-        .repositories(remote(network.options()?)?, cluster, extensions)
+        .repositories(remote(network.options(extensions)?)?, cluster, extensions)
         .await?;
     let mut installer = Installer::new(cluster, repositories).await?;
     context.warn(installer.warnings().to_vec());
@@ -98,7 +97,7 @@ impl ChangeArgs {
         context: &mut Context,
     ) -> Result<Exit, CliError> {
         let (changes, atomic) = (installer.changes_anything(proposal), atomic || self.atomic);
-        if atomic {
+        if atomic && changes {
             context.out.message(&match installer.point_of_no_return(proposal)? {
                 Some(package) => format!("point of no return: {package} is not rollback-safe; a failure is undone only until it starts"),
                 None => "atomic: if a package fails, the whole plan is undone".to_owned(),
@@ -122,10 +121,12 @@ impl ChangeArgs {
         };
         if changes {
             let count = count(proposal.packages().len(), "package");
-            context.out.message(&format!(
-                "{count} requested; follow them with \"{} list\"",
-                context.program
-            ));
+            let advice = if self.write.wait {
+                String::new()
+            } else {
+                format!("; follow them with \"{} list\"", context.program)
+            };
+            context.out.message(&format!("{count} requested{advice}"));
         }
         wait(installer.cluster(), &goals, &self.write, context).await
     }
@@ -158,6 +159,7 @@ impl ReviewArgs {
         installer: &Installer,
         proposal: &Proposal,
         network: &Network,
+        extensions: &Extensions,
         context: &mut Context,
     ) -> Result<bool, CliError> {
         if self.diff && context.format == Format::Name {
@@ -166,14 +168,14 @@ impl ReviewArgs {
         let mut diffs = None;
         if self.diff || proposal.sets_values() {
             let previewer =
-                Previewer::new(installer, network.options()?).map_err(CliError::other)?;
+                Previewer::new(installer, network.options(extensions)?).map_err(CliError::other)?;
             context.warn(previewer.check_values(proposal).await?);
             if self.diff {
                 diffs = Some(previewer.diff(proposal).await?);
             }
         }
         show(
-            proposal.plan(),
+            proposal,
             &installer.changed_sources(),
             diffs.as_deref(),
             context,
@@ -215,11 +217,12 @@ pub(super) async fn offline(cluster: &kubepkg_client::Cluster) -> Result<Install
 
 /// Prints a plan, the PackageSources that come from files, and the diff.
 pub(super) fn show(
-    plan: &Plan,
+    proposal: &Proposal,
     sources: &[&str],
     diffs: Option<&[PackageDiff]>,
     context: &mut Context,
 ) -> Result<(), CliError> {
+    let plan = proposal.plan();
     match context.format {
         Format::Json | Format::Yaml => {
             let mut value = plan_json(plan);
@@ -238,7 +241,9 @@ pub(super) fn show(
         }
         Format::Table | Format::Wide if plan.steps.is_empty() => Ok(()),
         Format::Table | Format::Wide => {
-            context.out.result(&plan_table(plan))?;
+            context
+                .out
+                .result(&plan_table_with(plan, &proposal.reconfigured()))?;
             for name in sources {
                 context
                     .out

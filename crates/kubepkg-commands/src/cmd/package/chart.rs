@@ -8,6 +8,7 @@ use kubepkg_client::plan::Request;
 use crate::context::Context;
 use crate::error::CliError;
 use crate::exit::Exit;
+use crate::extensions::Extensions;
 use crate::network::Network;
 
 #[derive(Debug, Args)]
@@ -35,6 +36,7 @@ impl ChartArgs {
         packages: &[Request],
         sets_values: bool,
         network: &Network,
+        extensions: &Extensions,
         context: &Context,
     ) -> Result<Option<ChartPackage>, CliError> {
         let Some(chart) = &self.chart else {
@@ -64,7 +66,7 @@ impl ChartArgs {
         }
         let (cluster, charts) = (
             context.cluster().await?,
-            network.charts().map_err(Box::new)?,
+            network.charts(extensions).map_err(Box::new)?,
         );
         if sets_values && chart.version.is_empty() {
             let source = cluster

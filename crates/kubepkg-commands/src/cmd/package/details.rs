@@ -40,7 +40,7 @@ pub(super) async fn run(
     extensions: &Extensions,
     context: &mut Context,
 ) -> Result<Exit, CliError> {
-    let charts = arguments.network.charts().map_err(Box::new)?;
+    let charts = arguments.network.charts(extensions).map_err(Box::new)?;
     let details = find(arguments, &charts, extensions, context).await?;
     if context.format == Format::Name {
         context.out.result(&details.name)?;

@@ -13,6 +13,7 @@ use crate::args::{Format, WriteOptions};
 use crate::context::Context;
 use crate::error::CliError;
 use crate::exit::Exit;
+use crate::extensions::Extensions;
 use crate::network::Network;
 use crate::out::Label;
 use crate::show::{count, object_name};
@@ -52,7 +53,11 @@ fn release_chart(text: &str) -> Result<(String, String), &'static str> {
     Ok((release.to_owned(), chart.to_owned()))
 }
 
-pub(super) async fn run(arguments: &Arguments, context: &mut Context) -> Result<Exit, CliError> {
+pub(super) async fn run(
+    arguments: &Arguments,
+    extensions: &Extensions,
+    context: &mut Context,
+) -> Result<Exit, CliError> {
     let mut directory = arguments.output.as_deref();
     if let Some(format) = directory.and_then(|it| Format::from_str(it.to_str()?, false).ok()) {
         (context.format, directory) = (format, None);
@@ -75,7 +80,7 @@ pub(super) async fn run(arguments: &Arguments, context: &mut Context) -> Result<
         client => Some(client?),
     };
     let request = arguments.request(client.as_ref(), directory.is_some())?;
-    let charts = arguments.network.charts().map_err(Box::new)?;
+    let charts = arguments.network.charts(extensions).map_err(Box::new)?;
     let importer = Importer::new(client.clone(), context.group.clone(), charts).await?;
     let plan = Box::pin(importer.plan(&request)).await?;
     show(&plan, context)?;

@@ -81,6 +81,7 @@ impl Selection {
     async fn read(
         &self,
         network: &Network,
+        extensions: &Extensions,
         context: &Context,
     ) -> Result<(Input<'_>, Vec<SourceFile>), CliError> {
         let mut files = read_sources(&self.files, &context.group)?;
@@ -88,7 +89,7 @@ impl Selection {
         let sets_values = self.values.len() + self.set.len() + self.set_string.len() > 0;
         if let Some(chart) = self
             .chart
-            .read(&requests, sets_values, network, context)
+            .read(&requests, sets_values, network, extensions, context)
             .await?
         {
             (requests, files, only) = (
@@ -159,14 +160,20 @@ pub(super) async fn run(
 ) -> Result<Exit, CliError> {
     let (input, files) = arguments
         .selection
-        .read(&arguments.change.network, context)
+        .read(&arguments.change.network, extensions, context)
         .await?;
     let installer = arguments.change.open(files, extensions, context).await?;
     let proposal = input.plan(installer.planner())?;
     arguments
         .selection
         .review
-        .review(&installer, &proposal, &arguments.change.network, context)
+        .review(
+            &installer,
+            &proposal,
+            &arguments.change.network,
+            extensions,
+            context,
+        )
         .await?;
     arguments.change.apply(&installer, &proposal, context).await
 }
@@ -182,7 +189,7 @@ pub(super) async fn plan(
         repositories,
         network,
     } = arguments;
-    let (input, files) = selection.read(network, context).await?;
+    let (input, files) = selection.read(network, extensions, context).await?;
     let changes = if let Some(cluster) = repositories.cluster(extensions, context).await? {
         let installer = change::installer(
             &cluster,
@@ -196,7 +203,7 @@ pub(super) async fn plan(
         let proposal = input.plan(installer.planner())?;
         selection
             .review
-            .review(&installer, &proposal, network, context)
+            .review(&installer, &proposal, network, extensions, context)
             .await?
             || installer.changes_anything(&proposal)
     } else if selection.review.diff {
@@ -205,7 +212,7 @@ pub(super) async fn plan(
         ));
     } else {
         let catalog = repositories
-            .catalog_with(remote(network.options()?)?, extensions, context)
+            .catalog_with(remote(network.options(extensions)?)?, extensions, context)
             .await?;
         let mut view = Inventory::default();
         for file in &files {
@@ -213,7 +220,7 @@ pub(super) async fn plan(
         }
         let names: Vec<_> = files.iter().map(|file| file.name.as_str()).collect();
         let proposal = input.plan(Planner::of(&view).catalog(&catalog))?;
-        change::show(proposal.plan(), &names, None, context)?;
+        change::show(&proposal, &names, None, context)?;
         proposal.plan().changes_anything()
     };
     Ok(if changes && *exit_code {

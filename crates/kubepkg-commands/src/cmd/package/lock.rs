@@ -50,7 +50,11 @@ pub(super) async fn run(
     } else {
         let catalog = arguments
             .repositories
-            .catalog_with(remote(arguments.network.options()?)?, extensions, context)
+            .catalog_with(
+                remote(arguments.network.options(extensions)?)?,
+                extensions,
+                context,
+            )
             .await?;
         Lock::of_resolved(&resolve(
             &catalog,

@@ -23,9 +23,9 @@ use crate::show::{count, object_name, removal_lines, removal_table};
 #[expect(clippy::struct_excessive_bools, reason = "they are flags")]
 pub(crate) struct Arguments {
     /// The packages
-    #[arg(required = true, value_name = "PACKAGE")]
+    #[arg(required_unless_present = "autoremove", value_name = "PACKAGE")]
     packages: Vec<PackageName>,
-    /// Also remove packages that were installed as requirements and are no longer needed
+    /// Remove, alone or in addition, the packages that were installed as requirements and are no longer needed
     #[arg(long)]
     autoremove: bool,
     /// Skip the delete hooks of the charts; also unblocks a removal that a hook holds up
@@ -52,6 +52,11 @@ pub(crate) async fn run(arguments: &Arguments, context: &mut Context) -> Result<
     let (view, warnings) = cluster.inventory().await?;
     context.warn(warnings);
     let removed = view.removal(&arguments.packages, arguments.autoremove)?;
+    if removed.is_empty() {
+        show(&[], &[], context)?;
+        context.out.message("nothing to remove");
+        return Ok(Exit::Done);
+    }
     let dry_run = arguments.write.dry_run;
     let mut options = RemoveOptions::default();
     (options.dry_run, options.no_hooks) = (dry_run, arguments.no_hooks);

@@ -1,6 +1,7 @@
 //! `status` and `why`: trees of what a package needs, and of what needs it.
 
 use clap::Args;
+use kube::api::ListParams;
 use kubepkg_api::v1::Package;
 use kubepkg_api::{GoDuration, PackageName};
 use kubepkg_client::{Goals, Node};
@@ -15,9 +16,9 @@ use crate::show::object_name;
 
 #[derive(Debug, Args)]
 pub(crate) struct Arguments {
-    /// The package
-    package: PackageName,
-    /// Follow the package until it is ready or fails
+    /// The package; without one, every package that is not ready or has something to report
+    package: Option<PackageName>,
+    /// Follow the packages until they are ready or one fails
     #[arg(long)]
     wait: bool,
     /// How long to wait
@@ -26,22 +27,38 @@ pub(crate) struct Arguments {
 }
 
 pub(super) async fn run(arguments: &Arguments, context: &mut Context) -> Result<Exit, CliError> {
-    let (cluster, name) = (context.cluster().await?, arguments.package.as_str());
+    let (cluster, name) = (
+        context.cluster().await?,
+        arguments.package.as_ref().map(PackageName::as_str),
+    );
     let mut outcome = Ok(());
-    if arguments.wait
-        && let Some(package) = cluster.get_package(name).await?
-    {
+    if arguments.wait {
         let mut goals = Goals::default();
-        goals.expect_ready(&package, None, None);
-        outcome = wait(
-            &cluster,
-            &goals,
-            arguments.timeout.to_std().unwrap_or_default(),
-            &mut context.out,
-        )
-        .await;
+        let packages = match name {
+            Some(name) => Vec::from_iter(cluster.get_package(name).await?),
+            None => cluster
+                .list::<Package>(ListParams::default())
+                .await?
+                .objects
+                .into_values()
+                .collect(),
+        };
+        for package in &packages {
+            goals.expect_ready(package, None, None);
+        }
+        let timeout = arguments.timeout.to_std().unwrap_or_default();
+        outcome = wait(&cluster, &goals, timeout, &mut context.out).await;
     }
-    outcome.and(show(&cluster.status(name).await?, context))
+    let node = match name {
+        Some(name) => cluster.status(name).await?,
+        None => cluster.overview().await?,
+    };
+    show(&node, context)?;
+    // The usual advice is to run this command.
+    outcome.map(|()| Exit::Done).map_err(|error| {
+        let exit = error.exit();
+        CliError::other(error).with_exit(exit)
+    })
 }
 
 pub(super) async fn why(package: &PackageName, context: &mut Context) -> Result<Exit, CliError> {
@@ -58,9 +75,18 @@ pub(super) async fn why(package: &PackageName, context: &mut Context) -> Result<
 fn show(node: &Node, context: &mut Context) -> Result<Exit, CliError> {
     match context.format {
         Format::Json | Format::Yaml => context.write(&json!(node))?,
-        Format::Name => context
-            .out
-            .result(&object_name::<Package>(&context.group, &node.name))?,
+        Format::Name => {
+            let nodes = if node.kind == "Package" {
+                std::slice::from_ref(node)
+            } else {
+                &node.children
+            };
+            for package in nodes.iter().filter(|node| node.kind == "Package") {
+                context
+                    .out
+                    .result(&object_name::<Package>(&context.group, &package.name))?;
+            }
+        }
         Format::Table | Format::Wide => context.out.result(&tree(node))?,
     }
     Ok(Exit::Done)

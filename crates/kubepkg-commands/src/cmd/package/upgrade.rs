@@ -105,7 +105,13 @@ pub(super) async fn run(
     };
     arguments
         .review
-        .review(&installer, &proposal, &arguments.change.network, context)
+        .review(
+            &installer,
+            &proposal,
+            &arguments.change.network,
+            extensions,
+            context,
+        )
         .await?;
     arguments.change.apply(&installer, &proposal, context).await
 }

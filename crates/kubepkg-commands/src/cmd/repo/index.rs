@@ -58,7 +58,7 @@ pub(super) async fn run(
             "a signed index cannot go to standard output; name a file with -o",
         ));
     }
-    let charts = Charts::new(arguments.network.options()?).map_err(CliError::other)?;
+    let charts = Charts::new(arguments.network.options(extensions)?).map_err(CliError::other)?;
     let loader = Loader::new(
         charts.remote().clone(),
         extensions.transports.clone(),

@@ -91,7 +91,7 @@ pub(super) async fn add(
         }
     };
 
-    let remote = Remote::new(arguments.network.options()?).map_err(CliError::other)?;
+    let remote = Remote::new(arguments.network.options(extensions)?).map_err(CliError::other)?;
     let loader = Loader::new(
         remote,
         extensions.transports.clone(),

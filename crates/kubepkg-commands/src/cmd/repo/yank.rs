@@ -58,7 +58,7 @@ pub(super) async fn run(
     } = arguments;
     let (keys, remote, now) = (
         signing.keys()?,
-        remote(arguments.network.options()?)?,
+        remote(arguments.network.options(extensions)?)?,
         Timestamp::now(),
     );
     let edit = |builder: &mut IndexBuilder| {

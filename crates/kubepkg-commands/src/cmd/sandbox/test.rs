@@ -49,7 +49,7 @@ pub(crate) async fn run(
     for path in arguments.from.iter().chain([&arguments.package]) {
         versions.push(if is_recipe(path) {
             let builder = arguments.build.builder(extensions, context)?;
-            let built = builder.build(&Recipe::load(path)?).await?;
+            let built = crate::recipes::build(&builder, &Recipe::load(path)?, context).await?;
             Tried::built(path, &built, &mut charts)?
         } else {
             Tried::read(path, &context.group, &mut charts)?
@@ -59,6 +59,7 @@ pub(crate) async fn run(
     let group = context.group.clone();
     let settings = Settings {
         group: &group,
+        distribution: extensions,
         variant: &arguments.variant,
         timeout: arguments.timeout,
     };

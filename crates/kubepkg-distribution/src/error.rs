@@ -63,4 +63,10 @@ pub enum RunError {
     /// A controller ended before it was asked to.
     #[error("a controller stopped unexpectedly")]
     ControllerStopped,
+    /// A gate of the distribution could not be created.
+    #[error("failed to set up a gate")]
+    Gate(#[source] SetupError),
+    /// The distribution's metrics prefix is not a valid metric name.
+    #[error("invalid metrics prefix {0:?}: expected a letter, then letters, digits and '_'")]
+    MetricsPrefix(String),
 }

@@ -7,9 +7,14 @@ use std::fmt;
 use std::sync::{Arc, OnceLock};
 
 use kube::Client;
-use kubepkg_backend::gitops::{ArgoBackend, ArgoOptions, FluxBackend, FluxOptions};
+#[cfg(feature = "argo")]
+use kubepkg_backend::gitops::{ArgoBackend, ArgoOptions};
+#[cfg(feature = "flux")]
+use kubepkg_backend::gitops::{FluxBackend, FluxOptions};
 use kubepkg_backend::v2::Backend;
+#[cfg(feature = "werf")]
 use kubepkg_backend::werf::{WerfBackend, WerfOptions};
+#[cfg(feature = "helm")]
 use kubepkg_backend::{HelmBackend, HelmBackendOptions};
 use kubepkg_source::Charts;
 
@@ -20,7 +25,7 @@ use crate::platform_flags::PlatformFlags;
 type ContextFactory =
     Arc<dyn Fn(&BackendContext<'_>) -> Result<Arc<dyn Backend>, SetupError> + Send + Sync>;
 
-/// What the operator shares with its backend.
+/// What the operator shares with its backend and its gates.
 pub struct BackendContext<'a> {
     /// The cluster.
     pub client: Client,
@@ -28,7 +33,23 @@ pub struct BackendContext<'a> {
     pub flags: &'a Flags,
     /// Fetches charts with the operator's cache, mirror and logins.
     pub charts: Arc<Charts>,
+    #[cfg_attr(
+        not(any(feature = "argo", feature = "flux", feature = "werf")),
+        expect(unused, reason = "only those backends have flags")
+    )]
     pub(crate) platform: &'a PlatformFlags,
+    pub(crate) matches: &'a clap::ArgMatches,
+}
+
+impl BackendContext<'_> {
+    /// The values of the flags that [`Distribution::operator_flags`](crate::Distribution::operator_flags) added.
+    ///
+    /// # Errors
+    ///
+    /// A required flag is missing.
+    pub fn parsed<T: clap::FromArgMatches>(&self) -> Result<T, SetupError> {
+        Ok(T::from_arg_matches(self.matches)?)
+    }
 }
 
 pub(crate) struct Entry {
@@ -44,6 +65,17 @@ pub(crate) struct Entry {
 #[derive(Default)]
 pub struct Backends(BTreeMap<String, Entry>);
 
+impl Clone for Backends {
+    fn clone(&self) -> Self {
+        let mut copy = Self::default();
+        for (name, Entry { factory, .. }) in &self.0 {
+            let factory = Arc::clone(factory);
+            copy.insert(name, move |context| factory(context));
+        }
+        copy
+    }
+}
+
 impl fmt::Debug for Backends {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_set().entries(self.0.keys()).finish()
@@ -51,13 +83,23 @@ impl fmt::Debug for Backends {
 }
 
 impl Backends {
-    /// The backends of the reference operator: `helm`, `werf`, `flux` and `argo`.
+    /// The built-in backends whose features are on: `helm`, `werf`, `flux` and `argo`.
     pub fn standard() -> Self {
+        type Factory = fn(&BackendContext<'_>) -> Arc<dyn Backend>;
+        let built_in: &[(&str, Factory)] = &[
+            #[cfg(feature = "helm")]
+            ("helm", |context| Arc::new(helm(context))),
+            #[cfg(feature = "werf")]
+            ("werf", |context| Arc::new(werf(context))),
+            #[cfg(feature = "flux")]
+            ("flux", |context| Arc::new(flux(context))),
+            #[cfg(feature = "argo")]
+            ("argo", |context| Arc::new(argo(context))),
+        ];
         let mut all = Self::default();
-        all.insert("helm", |context| Ok(Arc::new(helm(context))));
-        all.insert("werf", |context| Ok(Arc::new(werf(context))));
-        all.insert("flux", |context| Ok(Arc::new(flux(context))));
-        all.insert("argo", |context| Ok(Arc::new(argo(context))));
+        for &(name, factory) in built_in {
+            all.insert(name, move |context| Ok(factory(context)));
+        }
         all
     }
 
@@ -108,6 +150,7 @@ impl Backends {
 }
 
 /// The helm backend, with charts from Helm repositories and OCI registries.
+#[cfg(feature = "helm")]
 fn helm(context: &BackendContext<'_>) -> HelmBackend {
     HelmBackend::new(
         context.client.clone(),
@@ -116,6 +159,7 @@ fn helm(context: &BackendContext<'_>) -> HelmBackend {
     )
 }
 
+#[cfg(feature = "werf")]
 fn werf(context: &BackendContext<'_>) -> WerfBackend {
     let mut options = WerfOptions::default();
     options.program = context
@@ -123,10 +167,12 @@ fn werf(context: &BackendContext<'_>) -> WerfBackend {
         .nelm_binary
         .clone()
         .unwrap_or(options.program);
+    options.kubeconfig.clone_from(&context.platform.kubeconfig);
     options.work_dir = context.flags.cache_dir.clone().unwrap_or(options.work_dir);
     WerfBackend::new(context.client.clone(), Arc::clone(&context.charts), options)
 }
 
+#[cfg(feature = "flux")]
 fn flux(context: &BackendContext<'_>) -> FluxBackend {
     let mut options = FluxOptions::default();
     options
@@ -135,10 +181,18 @@ fn flux(context: &BackendContext<'_>) -> FluxBackend {
     FluxBackend::new(context.client.clone(), Arc::clone(&context.charts), options)
 }
 
+#[cfg(feature = "argo")]
 fn argo(context: &BackendContext<'_>) -> ArgoBackend {
     let mut options = ArgoOptions::default();
-    let flags = context.platform;
-    options.namespace = flags.argo_namespace.clone().unwrap_or(options.namespace);
-    options.project = flags.argo_project.clone().unwrap_or(options.project);
+    options.namespace = context
+        .platform
+        .argo_namespace
+        .clone()
+        .unwrap_or(options.namespace);
+    options.project = context
+        .platform
+        .argo_project
+        .clone()
+        .unwrap_or(options.project);
     ArgoBackend::new(context.client.clone(), Arc::clone(&context.charts), options)
 }

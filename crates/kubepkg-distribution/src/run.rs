@@ -16,6 +16,7 @@ use tokio::sync::watch;
 use crate::controllers::Controllers;
 use crate::error::RunError;
 use crate::leader::{Candidate, Timing};
+use crate::metrics::Metrics;
 use crate::options::{Extensions, Options};
 use crate::serve::{Pages, serve};
 use crate::sources::with_default_cache;
@@ -38,7 +39,14 @@ pub async fn run(options: &Options) -> Result<(), RunError> {
 pub(crate) async fn run_with(options: &Options, extensions: &Extensions) -> Result<(), RunError> {
     kubepkg_source::init_crypto();
     let flags = &with_default_cache(&options.flags);
-    let pages = Pages::default();
+    let mut pages = Pages::default();
+    if let Some(prefix) = &extensions.distribution.metrics_prefix {
+        let is_word = |c: char| c.is_ascii_alphanumeric() || c == '_';
+        if !prefix.starts_with(|c: char| c.is_ascii_alphabetic()) || !prefix.chars().all(is_word) {
+            return Err(RunError::MetricsPrefix(prefix.clone()));
+        }
+        pages.metrics = Metrics::with_prefix(prefix).into();
+    }
     let config = kubepkg_connect::config(extensions.flags.kubeconfig.as_deref(), None)
         .await
         .map_err(|error| RunError::NoCluster(Box::new(kube::Error::InferKubeconfig(error))))?;

@@ -4,10 +4,8 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use kube::Client;
-use kubepkg_api::ApiGroup;
-use kubepkg_controller::hub::Hub;
 use kubepkg_controller::package::{self, Selections, Settings};
-use kubepkg_controller::{draft, repository};
+use kubepkg_controller::repository;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -38,16 +36,15 @@ impl Controllers {
         metrics: &Arc<Metrics>,
     ) -> Result<Self, RunError> {
         let (group, platform) = (&flags.api_group, &extensions.flags);
-        let charts = sources::charts(client, flags, platform).map_err(RunError::Sources)?;
-        let backend = options.backends.create(
-            &flags.backend,
-            &BackendContext {
-                client: client.clone(),
-                flags,
-                charts: Arc::clone(&charts),
-                platform,
-            },
-        )?;
+        let charts = sources::charts(client, flags, extensions).map_err(RunError::Sources)?;
+        let shared = BackendContext {
+            client: client.clone(),
+            flags,
+            charts: Arc::clone(&charts),
+            platform,
+            matches: &extensions.matches,
+        };
+        let backend = options.backends.create(&flags.backend, &shared)?;
         let profile = platform.profile(&*backend, options.version);
         let settings = Settings {
             retry_backoff: positive("retry-backoff", flags.retry_backoff)?,
@@ -61,7 +58,7 @@ impl Controllers {
             async move { stopped.changed().await.unwrap_or_default() }
         };
         let (selections, loader) = (Selections::default(), extensions.loader(charts.remote()));
-        let packages = package::Context::with_backend(
+        let mut packages = package::Context::with_backend(
             client.clone(),
             group.clone(),
             backend,
@@ -70,31 +67,33 @@ impl Controllers {
         )
         .with_platform(platform.settings())
         .with_selections(selections.clone());
+        for gate in &extensions.distribution.gates {
+            packages = packages.with_gate(gate(&shared).map_err(RunError::Gate)?);
+        }
         let repositories =
             repository::Context::new(client.clone(), group.clone(), loader, selections)
                 .with_observer(metrics.clone());
-        let hub = Hub::new(client.clone(), group.clone()).telemetry(metrics.clone());
-        let mut loops: Vec<Task> = vec![
-            Box::pin(package::run(
+        let loops: Vec<Option<Task>> = vec![
+            Some(Box::pin(package::run(
                 Arc::new(packages),
                 flags.package_workers,
                 stopped(),
+            ))),
+            Some(Box::pin(repository::run(repositories, stopped()))),
+            #[cfg(feature = "hub")]
+            Some(Box::pin(
+                kubepkg_controller::hub::Hub::new(client.clone(), group.clone())
+                    .telemetry(metrics.clone())
+                    .run(stopped()),
             )),
-            Box::pin(repository::run(repositories, stopped())),
-            Box::pin(hub.run(stopped())),
+            #[cfg(feature = "drafts")]
+            platform.drafts.then(|| -> Task {
+                let functions = extensions.distribution.functions.clone();
+                let functions = functions.with_mappings(&platform.draft_function);
+                Box::pin(drafts(client.clone(), group.clone(), functions, stopped()))
+            }),
         ];
-        if platform.drafts {
-            let functions = extensions
-                .functions
-                .clone()
-                .with_mappings(&platform.draft_function);
-            loops.push(Box::pin(drafts(
-                client.clone(),
-                group.clone(),
-                functions,
-                stopped(),
-            )));
-        }
+        let loops = loops.into_iter().flatten().collect();
         let mut jobs: Vec<Task> = vec![Box::pin(startup::migrate_storage(
             client.clone(),
             group.clone(),
@@ -128,9 +127,10 @@ impl Controllers {
     }
 }
 
+#[cfg(feature = "drafts")]
 async fn drafts(
     client: Client,
-    group: ApiGroup,
+    group: kubepkg_api::ApiGroup,
     functions: kubepkg_draft::Functions,
     shutdown: impl Future<Output = ()>,
 ) {
@@ -139,7 +139,7 @@ async fn drafts(
         () = startup::install_draft_crds(&client, &group) => {}
         () = &mut shutdown => return,
     }
-    draft::Drafts::new(client, group)
+    kubepkg_controller::draft::Drafts::new(client, group)
         .functions(functions)
         .run(shutdown)
         .await;

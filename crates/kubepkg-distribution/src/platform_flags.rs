@@ -11,7 +11,8 @@ use kubepkg_controller::package::Platform;
 /// Flags without a field in [`Flags`](crate::Flags), which cannot grow without breaking its users.
 #[derive(Debug, Clone, Default, Args)]
 #[command(next_help_heading = "Platform")]
-#[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
+#[group(id = "built-in-platform")]
+#[allow(clippy::struct_excessive_bools, reason = "the flags are independent")]
 pub(crate) struct PlatformFlags {
     /// Create this Repository at startup; SPEC is its spec as JSON (repeatable)
     #[arg(long, value_name = "NAME=SPEC", value_parser = repository)]
@@ -47,24 +48,30 @@ pub(crate) struct PlatformFlags {
     #[arg(long, value_name = "KEY=VALUE", value_parser = label)]
     namespace_label: Vec<(String, String)>,
     /// Install the draft CRDs and run their controller; requires git
+    #[cfg(feature = "drafts")]
     #[arg(long)]
     pub(crate) drafts: bool,
     /// Run this executable for a function image in the pipelines of drafts (repeatable)
+    #[cfg(feature = "drafts")]
     #[arg(long, value_name = "IMAGE=FILE", requires = "drafts")]
     pub(crate) draft_function: Vec<kubepkg_draft::Mapping>,
     /// Kubeconfig to use instead of the pod's service account or `KUBECONFIG`
     #[arg(long, value_name = "FILE")]
     pub(crate) kubeconfig: Option<std::path::PathBuf>,
     /// Secrets in each release's namespace that Flux pulls charts with. Without a host, a Docker config for the hosts that it names
+    #[cfg(feature = "flux")]
     #[arg(long, value_name = "[HOST=]NAME[,...]", help_heading = "Backends")]
     pub(crate) flux_source_secret: Option<String>,
     /// Namespace of Argo CD Applications; `argocd` if not set
+    #[cfg(feature = "argo")]
     #[arg(long, value_name = "NAMESPACE", help_heading = "Backends")]
     pub(crate) argo_namespace: Option<String>,
     /// Project of Argo CD Applications; `default` if not set
+    #[cfg(feature = "argo")]
     #[arg(long, value_name = "NAME", help_heading = "Backends")]
     pub(crate) argo_project: Option<String>,
     /// Program that the werf backend runs; `nelm` if not set
+    #[cfg(feature = "werf")]
     #[arg(long, value_name = "FILE", help_heading = "Backends")]
     pub(crate) nelm_binary: Option<PathBuf>,
 }

@@ -80,7 +80,13 @@ fn register<M: Metric + Clone + Default>(registry: &mut Registry, name: &str, he
 
 impl Default for Metrics {
     fn default() -> Self {
-        let mut registry = Registry::with_prefix("kubepkg");
+        Self::with_prefix("kubepkg")
+    }
+}
+
+impl Metrics {
+    pub(crate) fn with_prefix(prefix: &str) -> Self {
+        let mut registry = Registry::with_prefix(prefix);
         let all = &mut registry;
         Self {
             ready: register(all, "package_ready", "1 when the package is ready"),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use kube::Client;
 use kubepkg_backend::{Backend, adapt, adapt_back};
 
-use crate::platform_flags::PlatformFlags;
+use crate::options::Extensions;
 use crate::{BackendContext, Backends, Flags, Operator, SetupError, UnknownBackend, sources};
 
 /// Makes a backend of a client and the operator's flags.
@@ -34,16 +34,15 @@ impl Backends {
         let factory = Arc::clone(&entry.factory);
         Ok(entry.lent.get_or_init(|| {
             Box::new(move |client, flags| {
-                let (flags, platform) = (
-                    &sources::with_default_cache(flags),
-                    &PlatformFlags::default(),
-                );
-                let charts = sources::charts(&client, flags, platform)?;
+                let (flags, extensions) =
+                    (&sources::with_default_cache(flags), &Extensions::default());
+                let charts = sources::charts(&client, flags, extensions)?;
                 Ok(adapt_back(factory(&BackendContext {
                     client,
                     flags,
                     charts,
-                    platform,
+                    platform: &extensions.flags,
+                    matches: &extensions.matches,
                 })?))
             })
         }))

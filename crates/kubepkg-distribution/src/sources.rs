@@ -14,14 +14,16 @@ use tokio::runtime::Handle;
 
 use crate::error::SetupError;
 use crate::flags::Flags;
-use crate::platform_flags::{PlatformFlags, SecretName};
+use crate::options::Extensions;
+use crate::platform_flags::SecretName;
 
 /// The client that all controllers share. It has a cache only if the flags name a directory.
 pub(crate) fn charts(
     client: &Client,
     flags: &Flags,
-    platform: &PlatformFlags,
+    extensions: &Extensions,
 ) -> Result<Arc<Charts>, SetupError> {
+    let platform = &extensions.flags;
     let mut options = SourceOptions::default();
     options.cache_dir.clone_from(&flags.cache_dir);
     options.mirror.clone_from(&platform.mirror);
@@ -52,6 +54,9 @@ pub(crate) fn charts(
     if let Some(docker) = docker {
         options.credentials.push(Arc::new(docker));
     }
+    options
+        .credentials
+        .extend_from_slice(&extensions.distribution.credentials);
     Ok(Arc::new(Charts::new(options)?))
 }
 

@@ -14,11 +14,12 @@ use kubepkg_repo::{Admission, Transports};
 use crate::backends::{BackendContext, Backends};
 use crate::command::{self, Command, Verb};
 use crate::controllers::Controllers;
+use crate::distribution::Distribution;
 use crate::error::{RunError, SetupError};
 use crate::flags::Flags;
 use crate::options::{Extensions, Options};
 
-/// Builds an operator with a distribution's name, API group and extensions. The default is `kubepkg-operator`.
+/// An operator. Make it from a [`Distribution`], or with the methods here. The default is `kubepkg-operator`.
 #[derive(Debug, Default)]
 #[must_use]
 pub struct Operator {
@@ -33,6 +34,26 @@ impl From<Options> for Operator {
             options,
             ..Self::default()
         }
+    }
+}
+
+impl From<Distribution> for Operator {
+    fn from(distribution: Distribution) -> Self {
+        let defaults = Flags::default();
+        let options = Options {
+            // A process makes one operator, and `Options` has static names.
+            name: format!("{}-operator", distribution.name).leak(),
+            version: distribution.version.clone().leak(),
+            backends: distribution.backends.clone(),
+            flags: Flags {
+                api_group: distribution.group.clone(),
+                backend: distribution.backend.clone().unwrap_or(defaults.backend),
+                ..defaults
+            },
+        };
+        let mut operator = Self::from(options);
+        operator.extensions.distribution = distribution;
+        operator
     }
 }
 
@@ -86,32 +107,44 @@ impl Operator {
 
     /// Sets the transports that repository indexes are fetched with.
     pub fn transports(mut self, transports: Transports) -> Self {
-        self.extensions.transports = transports;
+        self.extensions.distribution.transports = transports;
         self
     }
 
     /// Sets the functions that the pipelines of drafts may use.
+    #[cfg(feature = "drafts")]
     pub fn functions(mut self, functions: kubepkg_draft::Functions) -> Self {
-        self.extensions.functions = functions;
+        self.extensions.distribution.functions = functions;
         self
     }
 
     /// Sets the policies that indexes and versions must pass.
     pub fn admission(mut self, admission: Admission) -> Self {
-        self.extensions.admission = admission;
+        self.extensions.distribution.admission = admission;
         self
     }
 
     /// Adds a Repository that is applied at every start, unless a user has edited the same fields or passes
     /// `--no-default-repositories`.
     pub fn default_repository(mut self, name: &str, spec: RepositorySpec) -> Self {
-        self.extensions.repositories.insert(name.to_owned(), spec);
+        self.extensions
+            .distribution
+            .repositories
+            .insert(name.to_owned(), spec);
         self
     }
 
     /// The command line, for generating documentation.
     pub fn to_command(&self) -> clap::Command {
-        command::definition(&self.options)
+        let command = command::definition(&self.options);
+        let about = command.get_about().cloned().unwrap_or_default();
+        let own = self.extensions.distribution.flags.iter();
+        // The documentation of a struct of flags would become that of the command.
+        own.fold(command, |command, add| {
+            add(command.next_help_heading("Distribution"))
+        })
+        .about(about)
+        .long_about(None)
     }
 
     /// Parses the command line and runs until a signal arrives. Exit codes: 0 done, 1 failed, 2 usage error.
@@ -166,6 +199,7 @@ impl Operator {
         let command: Command = clap::FromArgMatches::from_arg_matches(&matches)?;
         self.options.flags = command.flags;
         self.extensions.flags = command.platform;
+        self.extensions.matches = matches;
         Ok(command.verb)
     }
 }

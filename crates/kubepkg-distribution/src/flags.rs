@@ -11,6 +11,8 @@ use kubepkg_api::{ApiGroup, GoDuration};
 /// The operator's flags.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Operator")]
+// clap names a group after its struct, and a distribution may call its own `Flags` too.
+#[group(id = "built-in")]
 pub struct Flags {
     /// API group of the custom resources.
     #[arg(long, value_name = "GROUP", default_value_t = ApiGroup::default())]
@@ -18,7 +20,7 @@ pub struct Flags {
     /// Backend that installs components.
     #[arg(long, value_name = "NAME", default_value = "helm")]
     pub backend: String,
-    /// Chart cache directory; `kubepkg` in the temporary directory if not set.
+    /// Chart cache directory; one in the temporary directory if not set.
     #[arg(long, value_name = "DIR")]
     pub cache_dir: Option<PathBuf>,
     /// Docker config file with registry logins; the user's own if not set.

@@ -64,6 +64,7 @@ pub(crate) async fn publish_profile(client: Client, group: ApiGroup, profile: Op
 }
 
 /// Applies the CRDs of the optional draft controller, retrying until that succeeds.
+#[cfg(feature = "drafts")]
 pub(crate) async fn install_draft_crds(client: &Client, group: &ApiGroup) {
     let definitions = Api::<CustomResourceDefinition>::all(client.clone());
     let params = PatchParams::apply(kubepkg_controller::package::MANAGER).force();

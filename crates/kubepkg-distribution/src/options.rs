@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use kubepkg_api::v1::RepositorySpec;
-use kubepkg_repo::{Admission, AllowedRegistries, Loader, Transports};
+use kubepkg_repo::{AllowedRegistries, Loader};
 use kubepkg_source::Remote;
 
 use crate::backends::Backends;
+use crate::distribution::Distribution;
 use crate::flags::Flags;
 use crate::platform_flags::PlatformFlags;
 
@@ -44,10 +45,10 @@ impl Default for Options {
 /// What the builder and the command line add to [`Options`].
 #[derive(Debug, Default)]
 pub(crate) struct Extensions {
-    pub(crate) transports: Transports,
-    pub(crate) admission: Admission,
-    pub(crate) functions: kubepkg_draft::Functions,
-    pub(crate) repositories: BTreeMap<String, RepositorySpec>,
+    /// Its name, version, group and backends are not used; those of the [`Options`] are.
+    pub(crate) distribution: Distribution,
+    /// The parsed command line.
+    pub(crate) matches: clap::ArgMatches,
     pub(crate) flags: PlatformFlags,
 }
 
@@ -56,14 +57,15 @@ impl Extensions {
         let allowed = AllowedRegistries::new(&self.flags.allowed_registry);
         Loader::new(
             remote.clone(),
-            self.transports.clone(),
-            self.admission.clone().with(allowed),
+            self.distribution.transports.clone(),
+            self.distribution.admission.clone().with(allowed),
         )
     }
 
     /// The built-in repositories and those of the flags, which take precedence.
     pub(crate) fn default_repositories(&self) -> BTreeMap<String, RepositorySpec> {
         let built_in = self
+            .distribution
             .repositories
             .iter()
             .filter(|_| !self.flags.no_default_repositories);

@@ -1,0 +1,3 @@
+image: busybox:1.37
+# What the pod prints.
+message: hello

@@ -181,6 +181,12 @@ enum Subject {
         #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
         arguments: Vec<String>,
     },
+    /// The same for a platform of large charts: those in a directory, or generated ones with megabytes of CRDs.
+    Platform {
+        /// The directory, `--subjects` or `--profiles`; see `-- --help`.
+        #[arg(trailing_var_arg = true, allow_hyphen_values = true)]
+        arguments: Vec<String>,
+    },
     /// Loading a 26 MB `index.yaml`, with the helm program beside it, as built for release.
     Index,
     /// Start and memory of `kubepkg sandbox`, objects and watchers of its API server, and installs of packages a
@@ -223,6 +229,9 @@ fn main() -> ExitCode {
         Command::Bench {
             what: Subject::Operator { arguments },
         } => demo::bench_operator(&arguments),
+        Command::Bench {
+            what: Subject::Platform { arguments },
+        } => demo::bench_operator(&[&["--platform".to_owned()], &arguments[..]].concat()),
         Command::Bench {
             what: Subject::Index,
         } => demo::bench_index(),

@@ -10,6 +10,7 @@ use kube::ResourceExt as _;
 use kube::api::{
     Api, ApiResource, DeleteParams, DynamicObject, GroupVersionKind, Patch, PatchParams,
 };
+use kube::discovery::{Discovery, Scope};
 use kube::runtime::watcher::{Config, Event, watcher};
 use kubepkg_sandbox::{ChartServer, ControlPlane, Controllers, Options};
 use serde_json::Value;
@@ -26,6 +27,7 @@ pub(crate) struct Cluster {
     pub(crate) plane: ControlPlane,
     pub(crate) charts: ChartServer,
     client: kube::Client,
+    built_in: Discovery,
 }
 
 fn text(value: &Value) -> &str {
@@ -36,6 +38,7 @@ impl Cluster {
     pub(crate) async fn start() -> Result<Self> {
         let plane = ControlPlane::start(Options::default().controllers(Controllers::Base)).await?;
         Ok(Self {
+            built_in: Discovery::new(plane.client()?).run().await?,
             client: plane.client_as("test")?,
             charts: ChartServer::builder().start()?,
             plane,
@@ -45,11 +48,20 @@ impl Cluster {
     fn api(&self, object: &Value) -> Api<DynamicObject> {
         let (api_version, kind) = (text(&object["apiVersion"]), text(&object["kind"]));
         let (group, version) = api_version.split_once('/').unwrap_or(("", api_version));
-        let resource = ApiResource::from_gvk(&GroupVersionKind::gvk(group, version, kind));
-        if kind.starts_with("Package") || kind == "CustomResourceDefinition" {
+        let id = GroupVersionKind::gvk(group, version, kind);
+        let (resource, is_global) = self.built_in.resolve_gvk(&id).map_or_else(
+            || (ApiResource::from_gvk(&id), kind.starts_with("Package")),
+            |(resource, facts)| (resource, facts.scope == Scope::Cluster),
+        );
+        if is_global {
             Api::all_with(self.client.clone(), &resource)
         } else {
-            Api::namespaced_with(self.client.clone(), NAMESPACE, &resource)
+            let namespace = object["metadata"]["namespace"].as_str();
+            Api::namespaced_with(
+                self.client.clone(),
+                namespace.unwrap_or(NAMESPACE),
+                &resource,
+            )
         }
     }
 

@@ -1,4 +1,4 @@
-//! `cargo xtask bench operator`: installs, upgrades and removes many packages, and prints a Markdown table.
+//! `cargo xtask bench operator` and `bench platform`: installs, upgrades and removes packages, and prints a Markdown table.
 //!
 //! Each row gets a new control plane. Requests come from its audit log; CPU time and memory from `/proc`.
 
@@ -9,8 +9,10 @@
 )]
 
 mod cluster;
+mod readiness;
 mod subject;
 mod usage;
+mod workload;
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -19,7 +21,8 @@ use clap::{Parser, ValueEnum as _};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 
 use cluster::{Cluster, Result};
-use subject::{Load, Subject, VERSIONS, WORKERS};
+use subject::{Subject, WORKERS};
+use workload::{Load, VERSIONS, Workload};
 
 /// Requests that trail a phase are counted for this long.
 const SETTLE: Duration = Duration::from_secs(1);
@@ -39,6 +42,12 @@ struct Arguments {
         default_value = "100,1000,100x12"
     )]
     loads: Vec<Load>,
+    /// Install a platform of large charts instead of the small packages
+    #[arg(long, conflicts_with = "loads")]
+    platform: bool,
+    /// The platform's chart directories and archives, which must install with their default values; generated ones by default
+    #[arg(value_name = "DIR", requires = "platform")]
+    charts: Option<PathBuf>,
     /// What to measure [default: all that are available]
     #[arg(long, value_delimiter = ',')]
     subjects: Vec<Subject>,
@@ -61,29 +70,50 @@ async fn main() -> Result<()> {
         );
     }
     println!(
-        "| packages | by | install, s | upgrade, s | remove, s | requests per package | controller CPU, s | controller MiB | API server CPU, s | API server MiB |"
+        "| packages | by | install, s | upgrade, s | remove, s | requests per package | controller CPU, s | controller MiB, peak and at the end | API server CPU, s | API server MiB |"
     );
     println!("|---|---|{}", "--:|".repeat(8));
-    for &load in &arguments.loads {
+    let workloads = if arguments.platform {
+        vec![Workload::platform(arguments.charts.as_deref())?]
+    } else {
+        let loads = arguments.loads.iter().copied();
+        loads.map(Workload::small).collect::<Result<_>>()?
+    };
+    for workload in &workloads {
         // The plain client knows no requirements.
+        let is_flat = workload.packages.iter().all(|one| one.requires.is_none());
         for &subject in arguments
             .subjects
             .iter()
-            .filter(|subject| load.depth == 1 || **subject != Subject::Plain)
+            .filter(|subject| is_flat || **subject != Subject::Plain)
         {
+            let cells = Box::pin(measure(subject, workload, &arguments)).await?;
             println!(
-                "| {load} | {subject:?} | {} |",
-                Box::pin(measure(subject, load, &arguments))
-                    .await?
-                    .join(" | ")
+                "| {} | {subject:?} | {} |",
+                workload.label,
+                cells.join(" | ")
             );
         }
     }
     Ok(())
 }
 
-async fn measure(subject: Subject, load: Load, arguments: &Arguments) -> Result<Vec<String>> {
-    let cluster = Cluster::start().await?;
+async fn measure(
+    subject: Subject,
+    workload: &Workload,
+    arguments: &Arguments,
+) -> Result<Vec<String>> {
+    let (cluster, label) = (Cluster::start().await?, &workload.label);
+    for chart in &workload.charts {
+        let archive = chart.to_archive(kubepkg_helm::ArchiveTimes::default())?;
+        cluster
+            .charts
+            .add_archive(chart.name(), &chart.metadata.version, archive);
+    }
+    let mut beside = tokio::task::JoinSet::new();
+    if arguments.platform {
+        beside.spawn(readiness::mark_all(cluster.plane.client()?));
+    }
     let controllers = subject
         .start(&cluster, &arguments.operator, arguments.crds.as_deref())
         .await?;
@@ -102,17 +132,19 @@ async fn measure(subject: Subject, load: Load, arguments: &Arguments) -> Result<
         ("upgrade", Some(VERSIONS[1])),
         ("remove", None),
     ] {
-        let (mark, start) = (audit.mark()?, Instant::now());
+        let mut order = Vec::new();
+        for package in &workload.packages {
+            let objects = (subject == Subject::Plain)
+                .then(|| workload.objects(package, version.unwrap_or(VERSIONS[1])));
+            order.push((package, objects.transpose()?.unwrap_or_default()));
+        }
         // Dependents are removed first, as `kubepkg remove` does.
-        let order = (0..load.count).map(|number| {
-            if version.is_some() {
-                number
-            } else {
-                load.count - 1 - number
-            }
-        });
-        stream::iter(order)
-            .map(|number| subject.request(&cluster, load, number, version))
+        if version.is_none() {
+            order.reverse();
+        }
+        let (mark, start) = (audit.mark()?, Instant::now());
+        stream::iter(&order)
+            .map(|(package, objects)| subject.request(&cluster, package, objects, version))
             .buffer_unordered(WORKERS)
             .try_collect::<()>()
             .await?;
@@ -122,29 +154,29 @@ async fn measure(subject: Subject, load: Load, arguments: &Arguments) -> Result<
         let sent = audit.since(mark)?.by_user(subject.user());
         requests.push(format!(
             "{:.0}",
-            f64::from(u32::try_from(sent.count())?) / f64::from(load.count)
+            f64::from(u32::try_from(sent.count())?) / f64::from(u32::try_from(order.len())?)
         ));
-        eprintln!("{subject:?} {load} {phase}: {:?}", sent.tally());
+        eprintln!("{subject:?} {label} {phase}: {:?}", sent.tally());
         if let Some(directory) = &arguments.profiles {
-            cluster.save_heap_profile(&directory.join(format!(
-                "{subject:?}-{}x{}-{phase}.heap",
-                load.count, load.depth
-            )))?;
+            let name = format!("{subject:?} {label} {phase}.heap")
+                .replace(',', "")
+                .replace(' ', "-");
+            cluster.save_heap_profile(&directory.join(name))?;
         }
     }
     cells.push(requests.join(", "));
-    for (processes, idle) in [controllers, server].iter().zip(idle) {
-        let figures = [
-            usage::cpu_seconds(processes) - idle,
-            usage::peak_mib(processes),
-        ];
-        cells.extend(figures.map(|figure| {
-            if processes.is_empty() {
-                String::new()
-            } else {
-                format!("{figure:.0}")
-            }
-        }));
-    }
+    let cpu = |processes: &[u32], idle: f64| format!("{:.0}", usage::cpu_seconds(processes) - idle);
+    let peak = |processes: &[u32]| format!("{:.0}", usage::mib(processes, "VmHWM:"));
+    let memory = format!(
+        "{}, {:.0}",
+        peak(&controllers),
+        usage::mib(&controllers, "VmRSS:")
+    );
+    cells.extend(if controllers.is_empty() {
+        Default::default()
+    } else {
+        [cpu(&controllers, idle[0]), memory]
+    });
+    cells.extend([cpu(&server, idle[1]), peak(&server)]);
     Ok(cells)
 }

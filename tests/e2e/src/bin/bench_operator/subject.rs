@@ -4,42 +4,13 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
 use kubepkg_api::{ApiGroup, crd};
-use kubepkg_e2e::{Chart, Source, five_objects};
 use serde_json::{Value, json};
 use tokio::process::Child;
 
 use crate::cluster::{Cluster, NAMESPACE, Result, holds};
+use crate::workload::{Package, VERSIONS};
 
 pub(crate) const WORKERS: usize = 10;
-pub(crate) const VERSIONS: [&str; 2] = ["1.0.0", "2.0.0"];
-
-/// A number of packages, in requirement chains of a given length.
-#[derive(Clone, Copy)]
-pub(crate) struct Load {
-    pub(crate) count: u32,
-    pub(crate) depth: u32,
-}
-
-impl std::str::FromStr for Load {
-    type Err = std::num::ParseIntError;
-
-    fn from_str(text: &str) -> std::result::Result<Self, Self::Err> {
-        let (count, depth) = text.split_once('x').unwrap_or((text, "1"));
-        Ok(Self {
-            count: count.parse()?,
-            depth: depth.parse()?,
-        })
-    }
-}
-
-impl std::fmt::Display for Load {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self.depth {
-            1 => write!(f, "{}", self.count),
-            depth => write!(f, "{}, {depth} deep", self.count),
-        }
-    }
-}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(crate) enum Subject {
@@ -96,11 +67,6 @@ impl Subject {
         operator: &Path,
         crds: Option<&Path>,
     ) -> Result<Vec<Child>> {
-        for chart in VERSIONS.map(Chart::five) {
-            cluster
-                .charts
-                .add_chart(chart.name, chart.version, chart.files())?;
-        }
         match self {
             Self::Plain => Ok(Vec::new()),
             Self::Kubepkg => Ok(vec![start_operator(cluster, operator, crds).await?]),
@@ -108,33 +74,37 @@ impl Subject {
         }
     }
 
-    /// Asks for a version of one package, or for its removal.
+    /// Asks for a version of one package, or for its removal. Only the plain client needs its `objects`.
     pub(crate) async fn request(
         self,
         cluster: &Cluster,
-        load: Load,
-        number: u32,
+        one: &Package,
+        objects: &[Value],
         version: Option<&str>,
     ) -> Result<()> {
-        let name = &format!("p{number}");
+        let (name, chart) = (&one.name, &one.chart);
         let requires = |key: &str| {
-            Value::from_iter(
-                (!number.is_multiple_of(load.depth))
-                    .then(|| json!({key: format!("p{}", number - 1)})),
-            )
+            one.requires
+                .iter()
+                .map(|other| json!({key: other}))
+                .collect::<Value>()
         };
         match (self, version) {
-            (Self::Plain, _) => write_directly(cluster, name, version).await,
+            (Self::Plain, _) => write_directly(cluster, name, objects, version).await,
             (Self::Kubepkg, None) => cluster.delete(&package(name)).await,
             (Self::Kubepkg, Some(version)) => {
-                let mut spec = Source::new(version, &[("five", version)]).spec(
-                    name,
-                    NAMESPACE,
-                    &cluster.charts.repository_url(),
+                let (repository, digest) = (
+                    cluster.charts.repository_url(),
+                    cluster.charts.digest(chart, version),
                 );
-                spec["variants"][0]["requires"] = requires("package");
-                spec["variants"][0]["components"][0]["chart"]["digest"] =
-                    json!(cluster.charts.digest("five", version));
+                let component = json!({
+                    "name": "main",
+                    "chart": {"repository": repository, "name": chart, "version": version, "digest": digest},
+                    "install": {"namespace": NAMESPACE, "releaseName": name},
+                });
+                let variant = json!({"name": "default", "requires": requires("package"), "components": [component]});
+                let spec =
+                    json!({"version": version, "rollback": {"safe": true}, "variants": [variant]});
                 cluster
                     .apply(&object("kubepkg.dev/v1", "PackageSource", name, &spec))
                     .await?;
@@ -145,7 +115,7 @@ impl Subject {
             }
             (Self::Flux, None) => cluster.delete(&helm_release(name, &Value::Null)).await,
             (Self::Flux, Some(version)) => {
-                let chart = json!({"chart": "five", "version": version, "sourceRef": {"kind": "HelmRepository", "name": "charts"}});
+                let chart = json!({"chart": chart, "version": version, "sourceRef": {"kind": "HelmRepository", "name": "charts"}});
                 let spec = json!({"interval": "1h", "chart": {"spec": chart}, "dependsOn": requires("name")});
                 cluster.apply(&helm_release(name, &spec)).await
             }
@@ -236,26 +206,36 @@ async fn start_flux(cluster: &Cluster) -> Result<Vec<Child>> {
 }
 
 /// The fewest writes that Helm's record format allows: the objects, and the record before and after them.
-async fn write_directly(cluster: &Cluster, name: &str, version: Option<&str>) -> Result<()> {
+async fn write_directly(
+    cluster: &Cluster,
+    name: &str,
+    objects: &[Value],
+    version: Option<&str>,
+) -> Result<()> {
     let record = |version: &str, status: &str| {
         let metadata = json!({"name": format!("{name}.{version}"), "labels": {"status": status}});
         json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": {"release": "x".repeat(2000)}})
     };
     let Some(version) = version else {
-        for object in five_objects(name, "")
-            .into_iter()
-            .chain(VERSIONS.map(|version| record(version, "")))
+        let records = VERSIONS.map(|version| record(version, ""));
+        for object in objects
+            .iter()
+            .chain(&records)
+            .filter(|object| object["kind"] != "CustomResourceDefinition")
         {
-            cluster.delete(&object).await?;
+            cluster.delete(object).await?;
         }
         return Ok(());
     };
-    let mut objects = vec![record(version, "pending")];
-    objects.extend(five_objects(name, version));
-    objects.extend((version != VERSIONS[0]).then(|| record(VERSIONS[0], "superseded")));
-    objects.push(record(version, "deployed"));
-    for object in objects {
-        cluster.apply(&object).await?;
+    let superseded = (version != VERSIONS[0]).then(|| record(VERSIONS[0], "superseded"));
+    let (before, after) = (record(version, "pending"), record(version, "deployed"));
+    for object in [&before]
+        .into_iter()
+        .chain(objects)
+        .chain(&superseded)
+        .chain([&after])
+    {
+        cluster.apply(object).await?;
     }
     Ok(())
 }

@@ -24,11 +24,11 @@ pub(crate) fn cpu_seconds(processes: &[u32]) -> f64 {
     processes.iter().filter_map(ticks).sum::<f64>() / TICKS_PER_SECOND
 }
 
-/// The sum of the peak resident sets.
-pub(crate) fn peak_mib(processes: &[u32]) -> f64 {
+/// The sum of the peak (`VmHWM:`) or current (`VmRSS:`) resident sets.
+pub(crate) fn mib(processes: &[u32], field: &str) -> f64 {
     let kib = |process: &u32| -> Option<f64> {
         read(*process, "status")
-            .split_once("VmHWM:")?
+            .split_once(field)?
             .1
             .split_whitespace()
             .next()?

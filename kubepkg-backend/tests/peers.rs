@@ -182,7 +182,11 @@ async fn flux_conforms() {
     ];
     let _controllers = [
         start("KUBEPKG_SOURCE_CONTROLLER", &flags),
-        start("KUBEPKG_HELM_CONTROLLER", &[]),
+        // The suite replaces a revision that waits for a claim which is never bound.
+        start(
+            "KUBEPKG_HELM_CONTROLLER",
+            &["--feature-gates=CancelHealthCheckOnNewRevision=true".to_owned()],
+        ),
     ];
     for repository in [site.server.registry_url(), site.server.repository_url()] {
         site.suite(repository).check(|| site.flux()).await.unwrap();

@@ -133,6 +133,7 @@ fn manifest(template: &str, origin: &Origin<'_>) -> String {
     };
     let lines = template.lines().take_while(|line| *line != "[lints]");
     let lines: Vec<_> = lines
+        .filter(|line| !line.contains(".workspace"))
         .map(|line| relocate(line).unwrap_or_else(|| line.to_owned()))
         .collect();
     lines.join("\n") + "\n[workspace]\n"

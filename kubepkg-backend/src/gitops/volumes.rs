@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::handoff::{Handoff, Kind};
 use super::owned::{self, items, text};
+use crate::component::UID_LABEL;
 use crate::{BackendError, Placement, Pruned, Rollout};
 
 /// The kinds, in the order of deletion.
@@ -32,7 +33,7 @@ pub(super) fn label(rollout: &Rollout) -> String {
 pub(super) fn marks(rollout: &Rollout, placement: &Placement, is_adopted: bool) -> Value {
     let mut marks = json!({
         "labels": {label(rollout): rollout.package},
-        "annotations": {keys::ADDED_KEEP: "true", owned::PLACEMENT: placement.to_string()},
+        "annotations": {keys::ADDED_KEEP: "true", UID_LABEL: rollout.uid, owned::PLACEMENT: placement.to_string()},
     });
     if is_adopted {
         marks["annotations"][ADOPTED] = "true".into();
@@ -74,6 +75,12 @@ impl Volume {
                 && entry["fieldsV1"]["f:metadata"]["f:annotations"][&field].is_object()
         });
         self.annotation(keys::ADDED_KEEP) == "true" && !has_other_keep
+    }
+
+    /// Whether this Package marked it. One of an earlier Package of the same name may be in use by a release that was let go.
+    pub(super) fn is_marked_by(&self, rollout: &Rollout) -> bool {
+        self.object["metadata"]["labels"][label(rollout)] == rollout.package
+            && self.annotation(UID_LABEL) == rollout.uid
     }
 
     /// Why nothing may delete it.
@@ -121,6 +128,7 @@ impl Handoff {
         for volume in unrendered {
             let (Volume { kind, object }, name) = (&volume, volume.name());
             let keeps = rollout.keep_volumes
+                || !volume.is_marked_by(rollout)
                 || (rollout.keep_adopted && volume.annotation(ADOPTED) == "true");
             let on_request = (keeps && rollout.removal).then_some("may hold data");
             if let Some(why) = volume.reason_to_stay(rollout).or(on_request) {

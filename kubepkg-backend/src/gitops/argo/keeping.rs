@@ -73,8 +73,7 @@ impl ArgoBackend {
                 }
                 let options = volume.annotation(SYNC_OPTIONS);
                 let is_kept = options.contains("Delete=false");
-                let is_labelled =
-                    volume.object["metadata"]["labels"][volumes::label(rollout)] == rollout.package;
+                let is_labelled = volume.is_marked_by(rollout);
                 let is_marked = volume.annotation(keys::ADDED_KEEP) == "true";
                 if is_kept && options.contains("Prune=false") && (is_labelled || !volume.is_ours())
                 {

@@ -151,7 +151,7 @@ impl FluxBackend {
                 (volume.annotation(RENDERED_FOR) != content(&live)).then_some(&rollout.package);
             let unmarked = json!({
                 "labels": {volumes::label(rollout): null, crate::helm::retained_label(rollout): keeper},
-                "annotations": {keys::ADDED_KEEP: null, keys::HELM_RESOURCE_POLICY: null, RENDERED_FOR: null, owned::PLACEMENT: null, volumes::ADOPTED: null},
+                "annotations": {keys::ADDED_KEEP: null, keys::HELM_RESOURCE_POLICY: null, RENDERED_FOR: null, owned::PLACEMENT: null, volumes::ADOPTED: null, crate::component::UID_LABEL: null},
             });
             self.handoff
                 .patch_metadata(volume.kind, &volume.object, unmarked)

@@ -245,3 +245,32 @@ async fn argo_terminates_a_sync_of_an_earlier_spec_whenever_it_sees_one() {
         );
     }
 }
+
+#[tokio::test]
+async fn a_removal_spares_the_claim_of_an_earlier_package_and_one_that_a_person_keeps() {
+    for (uid, has_keep, stays) in [
+        ("default", false, false),
+        ("earlier", false, true),
+        ("default", true, true),
+    ] {
+        let site = scripted::site().await;
+        let mut annotations = json!({"kubepkg.dev/added-keep": "true", "kubepkg.dev/release": "default/web", "kubepkg.dev/package-uid": uid});
+        if has_keep {
+            annotations["helm.sh/resource-policy"] = "keep".into();
+        }
+        let metadata = json!({"name": "data", "labels": {"kubepkg.dev/volume-of": "shop"}, "annotations": annotations});
+        let spec = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Mi"}}});
+        let claim = json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": metadata, "spec": spec});
+        let mut removal = Rollout::standalone(&site.component(1).target);
+        (removal.standalone, removal.removal) = (false, true);
+        for backend in [&site.flux() as &dyn Backend, &site.argo()] {
+            site.apply(&claim).await.unwrap();
+            let pruned = backend.prune(&removal).await.unwrap();
+            assert_eq!(
+                (pruned.left_behind.len(), pruned.pending.len()),
+                (usize::from(stays), usize::from(!stays)),
+                "{pruned:?}"
+            );
+        }
+    }
+}

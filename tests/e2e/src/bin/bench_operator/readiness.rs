@@ -30,18 +30,18 @@ fn ready_status(kind: &str, object: &DynamicObject) -> Option<Value> {
             status["conditions"] = json!([
                 condition("Available", "Ready"),
                 condition("Progressing", "NewReplicaSetAvailable")
-            ])
+            ]);
         }
         "StatefulSet" => status["currentReplicas"] = count.into(),
         "DaemonSet" => {
-            status = json!({"observedGeneration": generation, "desiredNumberScheduled": 1, "currentNumberScheduled": 1, "updatedNumberScheduled": 1, "numberReady": 1, "numberAvailable": 1})
+            status = json!({"observedGeneration": generation, "desiredNumberScheduled": 1, "currentNumberScheduled": 1, "updatedNumberScheduled": 1, "numberReady": 1, "numberAvailable": 1});
         }
         "Job" => {
-            status = json!({"succeeded": 1, "startTime": now, "completionTime": now, "conditions": [condition("SuccessCriteriaMet", "Done"), condition("Complete", "Done")]})
+            status = json!({"succeeded": 1, "startTime": now, "completionTime": now, "conditions": [condition("SuccessCriteriaMet", "Done"), condition("Complete", "Done")]});
         }
         "PersistentVolumeClaim" => status = json!({"phase": "Bound"}),
         _ if spec["type"] == "LoadBalancer" => {
-            status = json!({"loadBalancer": {"ingress": [{"hostname": "example.org"}]}})
+            status = json!({"loadBalancer": {"ingress": [{"hostname": "example.org"}]}});
         }
         _ => return None,
     }

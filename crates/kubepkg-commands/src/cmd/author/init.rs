@@ -15,6 +15,7 @@ pub(crate) struct Arguments {
     /// Directory of the new recipe
     dir: PathBuf,
     /// A chart directory or archive, or REPOSITORY/NAME[@VERSION] with an address or a Helm repository alias
+    #[allow(rustdoc::broken_intra_doc_links, reason = "the brackets are help text")]
     #[arg(long, group = "upstream", value_name = "CHART")]
     chart: Option<String>,
     /// Manifests: URLs, files or directories

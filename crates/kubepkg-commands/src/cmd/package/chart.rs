@@ -14,6 +14,7 @@ use crate::network::Network;
 #[derive(Debug, Args)]
 pub(super) struct ChartArgs {
     /// Install or upgrade this chart as the package: REPOSITORY/NAME[@VERSION], with an address or a Helm repository alias. Values then need no component
+    #[allow(rustdoc::broken_intra_doc_links, reason = "the brackets are help text")]
     #[arg(long, value_name = "CHART", conflicts_with_all = ["files", "locked", "variant"])]
     chart: Option<String>,
     /// Namespace for --chart [default: that of the context]

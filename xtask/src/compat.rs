@@ -161,7 +161,7 @@ fn document(workspace: &Path, lints: &str) -> Result<PathBuf> {
     let mut command = cargo();
     command
         .current_dir(workspace)
-        .args(["doc", "--quiet", "--workspace", "--lib", "--no-deps", "--target-dir"])
+        .args(["doc", "--quiet", "--keep-going", "--workspace", "--lib", "--no-deps", "--target-dir"])
         .arg(&target)
         .env("RUSTDOC", root().join("xtask/tools/unstable-rustdoc"))
         .env(

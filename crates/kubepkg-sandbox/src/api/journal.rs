@@ -8,7 +8,7 @@
 //! | `kubeconfig` | how to reach the server that runs now |
 //!
 //! Every line begins with a digest of itself and of all lines before it, and the log begins with
-//! that of the `state` it goes on from ([`line`]): a line that was edited, taken out or put
+//! that of the `state` it goes on from ([`mod@line`]): a line that was edited, taken out or put
 //! elsewhere is found, and so is a file from another folder. A log may end in the middle of a line,
 //! because that is what a crash leaves; nobody was told that this change was made, and it is left
 //! out. Everything else that is not as it was written is refused, with the file and the line, and

@@ -1,7 +1,7 @@
 //! What expressions cost, in the units of cel-go: one is about a step of the evaluator.
 //!
-//! [`estimate`] says what an expression may cost at most, by the sizes that a schema allows ([`Declared`]); a
-//! definition is refused when that is too much. [`actual`] says what a call did cost; an expression ends when it has
+//! [`mod@estimate`] says what an expression may cost at most, by the sizes that a schema allows ([`Declared`]); a
+//! definition is refused when that is too much. [`mod@actual`] says what a call did cost; an expression ends when it has
 //! cost too much. Both read what a function costs from one table ([`price`]). The rules are those of `checker/cost.go`,
 //! `interpreter/runtimecost.go`, `ext/lists.go` and `ext/sets.go` of cel-go 0.26, and of
 //! `k8s.io/apiserver/pkg/cel/library/cost.go` 0.36.

@@ -3,7 +3,7 @@
 //! The language and its odd corners are those of Masterminds semver v3.5.0: a space or a comma is
 //! "and", `||` is "or", `a - b` a range with both ends; `=1.2` and `1.2` mean any 1.2.x. A
 //! pre-release satisfies a group of "and" only if some comparator of that group names a
-//! pre-release. An empty text is refused here; [`crate::satisfies`] takes it for "any".
+//! pre-release. An empty text is refused here; [`crate::satisfies()`] takes it for "any".
 
 use std::fmt;
 use std::str::FromStr;

@@ -237,7 +237,7 @@ pub(crate) enum Numbers {
     Float,
 }
 
-/// The tree as a [`Value`], equal to what reading [`write`]'s text would give.
+/// The tree as a [`Value`], equal to what reading [`write()`]'s text would give.
 pub(crate) fn value(
     tree: &Tree<'_>,
     numbers: Numbers,

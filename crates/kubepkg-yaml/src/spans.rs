@@ -31,7 +31,7 @@ pub struct Span {
 /// A value with the places of its parts.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Spanned {
-    /// The data, as [`crate::load`] gives it.
+    /// The data, as [`crate::load()`] gives it.
     pub value: Value,
     spans: BTreeMap<String, Span>,
 }
@@ -66,7 +66,7 @@ impl Spanned {
 /// the line of the file on which `input` starts, 1 for a whole file.
 ///
 /// # Errors
-/// As [`crate::load`]. The text of all pointers together counts against [`Limits::output`].
+/// As [`crate::load()`]. The text of all pointers together counts against [`Limits::output`].
 pub fn load_spanned(
     input: &[u8],
     first_line: usize,

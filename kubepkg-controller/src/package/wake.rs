@@ -1,7 +1,7 @@
 //! Looking again as soon as something has changed.
 //!
 //! A pass that ends because a release waits for its objects says when to look again. A backend that watches the objects
-//! knows earlier ([`Backend::changed`](kubepkg_backend::v2::Backend::changed)): then the package is due at once. Nothing
+//! knows earlier ([`Backend::changed`]): then the package is due at once. Nothing
 //! depends on it, and nothing is held: a package has one small task at most, which ends with the time that the pass
 //! named. Passes are kept apart, further each time, so that what is ready soon is seen soon, and objects which change all
 //! the time do not bring a pass for each change.

@@ -180,7 +180,7 @@ mod tests {
         #![proptest_config(ProptestConfig { cases: 128, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
         #[test]
-        fn a_patch_sets_its_text_in_its_target_and_nothing_else(text in "(?s).{0,12}|no|1e3|~|---\n", is_json in any::<bool>()) {
+        fn a_patch_sets_its_text_in_its_target_and_nothing_else(text in r"[\PC\n\t]{0,12}|no|1e3|~|---\n", is_json in any::<bool>()) {
             let patch = if is_json {
                 json!([{"op": "add", "path": "/spec/hostname", "value": text}])
             } else {

@@ -43,7 +43,7 @@ async fn a_failure_ends_the_wait_at_once_and_lateness_has_its_own_code() {
     let late = desk.run(&["install", "a", "-y", "--wait", "--timeout", "1s"]);
     assert_eq!(late.code, 4, "{}", late.stderr);
     insta::assert_snapshot!(late.stderr, @r#"
-    1 package requested; follow them with "kubepkg list"
+    1 package requested
     a: waiting for the operator
     error: not ready in time: a (waiting for the operator)
       try: kubepkg status a

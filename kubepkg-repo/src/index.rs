@@ -78,8 +78,8 @@ impl Index {
     /// ```
     /// use kubepkg_repo::Index;
     ///
-    /// let index = Index::parse(b"kind: RepositoryIndex\npackages: {web: {description: A web server}}")?;
-    /// assert_eq!(index.package("web").map(|web| web.description()), Some("A web server"));
+    /// let index = Index::parse(b"kind: RepositoryIndex\ngenerated: 2026-01-02T03:04:05Z")?;
+    /// assert_eq!(index.generated(), Some("2026-01-02T03:04:05Z".parse()?));
     /// assert!(Index::parse(b"kind: Pod").is_err());
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```

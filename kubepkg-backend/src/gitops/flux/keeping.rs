@@ -143,6 +143,7 @@ impl FluxBackend {
         let live = self.handoff.write(RELEASE, &live).await?;
         for volume in self.handoff.volumes_of(rollout).await? {
             if !volume.is_ours()
+                || !volume.is_marked_by(rollout)
                 || owned::placement(&volume.object).as_ref() != Some(&target.placement)
             {
                 continue;
